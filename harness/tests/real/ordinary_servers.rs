@@ -71,6 +71,9 @@ fn temporary_files() {
     run(&workdir, "--schedule faults.toml").exits(0);
     let printed = workdir.read("store/latest/n1/stdout.log").replace('\n', " ");
     assert!(printed.starts_with("listed /tmp /dev/shm /var/tmp listed /var/tmp listed"), "{printed}");
+    if skipped::is_full_suite() {
+        run(&workdir, "--nemesis kill,power --runs 2").exits(0).says(&["branches"]).omits(&["cannot copy"]);
+    }
 }
 
 fn outside_volumes() {

@@ -72,7 +72,8 @@ fn temporary_directories(home: &Path, other: &[Directory]) -> io::Result<Vec<Dir
         create_for_all_users(&on_disk)?;
         sources.push(("/var/tmp", on_disk));
     }
-    sources.retain(|(path, _)| Path::new(path).is_dir());
+    let is_hidden = |path: &Path| other.iter().any(|directory| path.starts_with(&directory.path));
+    sources.retain(|(path, _)| Path::new(path).is_dir() && !is_hidden(path.as_ref()));
     let directory =
         |(path, source): (&str, _)| Directory { path: path.into(), source, access: Access::Temporary };
     Ok(sources.into_iter().map(directory).collect())

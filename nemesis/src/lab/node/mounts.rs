@@ -137,8 +137,8 @@ impl FileView for Files {
         let devices = DEVICES.iter().map(|name| Path::new("/dev").join(name)).filter(|path| path.exists());
         let devices: Vec<(PathBuf, File)> =
             devices.map(|path| Ok((path.clone(), open(&path)?))).collect::<io::Result<_>>()?;
-        for path in FRESH {
-            cover(Path::new(path))?;
+        for path in FRESH.map(Path::new).into_iter().filter(|path| temporary().all(|it| it.path != *path)) {
+            cover(path)?;
         }
         for (path, device) in &devices {
             File::create(path)?;
@@ -206,7 +206,13 @@ fn make_directory(path: &Path) -> io::Result<()> {
     if path.exists() {
         return Ok(());
     }
-    if FRESH.iter().any(|fresh| path.starts_with(fresh)) {
+    if let Some(fresh) = FRESH.iter().find(|fresh| path.starts_with(fresh)) {
+        // An earlier program of the node may have left it there.
+        if let Some(link) =
+            path.ancestors().take_while(|above| *above != Path::new(fresh)).find(|above| above.is_symlink())
+        {
+            return Err(named(link)(io::Error::other("a link is in the way of a mount point")));
+        }
         return fs::create_dir_all(path).map_err(named(path));
     }
     Err(named(path)(io::Error::new(io::ErrorKind::NotFound, "there is no such directory on this machine")))
