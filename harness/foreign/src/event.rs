@@ -53,6 +53,8 @@ pub enum Event {
     Warning(String),
     /// Some of its values were skipped, and may have broken an invariant.
     UnreadValues(String),
+    /// A log with alarms or values was truncated at its size limit, perhaps before all of it was read.
+    TruncatedLog,
     /// Some of its assertions could not be read, and may have failed.
     UnreadAssertions(String),
     /// It logged a line that matches an alarm pattern of its manifest.

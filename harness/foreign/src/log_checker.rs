@@ -211,6 +211,10 @@ impl LogChecker for ExternalLogChecker {
             Event::Assertion(evaluation) | Event::AssertionFailed(evaluation) => {
                 self.assertions.note(node, line.t, evaluation)
             }
+            Event::TruncatedLog => {
+                let why = "its log reached the size limit, so lines with alarms or values may have been lost";
+                self.unread_evidence.insert(format!("{node}: {why}"));
+            }
             Event::UnreadValues(why) if !self.invariants.is_empty() => {
                 self.unread_evidence.insert(format!("{node} may have broken an invariant: {}", plain(&why)));
             }

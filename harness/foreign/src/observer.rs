@@ -186,6 +186,7 @@ impl EventObserver for ExternalObserver {
             | Event::AssertionFailed(_)
             | Event::Warning(_)
             | Event::UnreadValues(_)
+            | Event::TruncatedLog
             | Event::UnreadAssertions(_)
             | Event::Alarm(_)
             | Event::Exited(_)

@@ -49,6 +49,9 @@ const SAID_CHARS_MAX: usize = 300;
 const ALARMS_MAX: usize = 1_000;
 const ALARM_CHARS_MAX: usize = 2_000;
 
+/// How the line begins that replaces a log at its size limit.
+const TRUNCATION_MARK: &str = "tribunal: this log was longer than";
+
 /// An error is looked for in so much of the end of a log, which its backtraces may fill.
 const ERROR_BYTES_MAX: u64 = 1 << 20;
 
@@ -299,6 +302,9 @@ impl<'a> Reader<'a> {
                 events.push(Event::StoodForElection);
             }
             events.extend(self.role(&line));
+            if line.visible().starts_with(TRUNCATION_MARK) && self.is_log_judged() {
+                events.push(Event::TruncatedLog);
+            }
             let seen = self.service.must_log.iter().filter(|pattern| line.matches(pattern));
             events.extend(seen.map(|pattern| Event::Logged(pattern.0.to_string())));
             let is_kept = index < SAID_LINES_MAX || lines.len() - index <= SAID_LINES_MAX;
@@ -312,6 +318,10 @@ impl<'a> Reader<'a> {
             }
         }
         events
+    }
+
+    fn is_log_judged(&self) -> bool {
+        !self.service.alarms.is_empty() || self.service.value_patterns().next().is_some()
     }
 
     fn role(&self, line: &Printed<'_>) -> Option<Event> {
@@ -479,5 +489,16 @@ mod tests {
         let flood = vec!["PANIC".to_owned(); 2 * ALARMS_MAX];
         assert_eq!(reader.events(&flood).len(), ALARMS_MAX);
         assert_eq!(reader.events(&flood).len(), 1);
+    }
+
+    #[test]
+    fn a_truncated_log_is_noted_if_it_has_alarms() {
+        let is_noted = |keys: &str| {
+            let manifest =
+                crate::Manifest::parse("x.toml", &format!("run = 'a'\nclient = 'b'\n{keys}")).unwrap();
+            let mark = format!("{TRUNCATION_MARK} 256 MiB and was truncated");
+            Reader::new(&manifest.services[0]).events(&[mark]).contains(&Event::TruncatedLog)
+        };
+        assert_eq!(["alarms = ['PANIC']", ""].map(is_noted), [true, false]);
     }
 }

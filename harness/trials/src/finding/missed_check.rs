@@ -1,18 +1,22 @@
-//! A failed invariant or assertion is gone only if it is still evaluated. A reworded log line, or an assertion that is no longer
-//! reached, makes every attempt pass.
+//! A failed invariant, assertion or test command is gone only if it is still evaluated. A reworded log line, or an assertion that is no
+//! longer reached, makes every attempt pass.
 
 use histories::AnomalyKind;
-use record::aggregate::identity::Identity;
+use record::aggregate::identity::{Identity, split_place};
 use record::results::{Property, PropertyStatus, Results, Unobserved};
 
-/// Why a run with these `results` could not have shown `symptom`. `None` if it could, or if that is no invariant or assertion.
+/// A fix may make these kinds of assertions unreachable. An SDK without a catalog then does not mention them at all.
+const MAY_BE_UNREACHED: [&str; 2] = ["unreachable: ", "always or unreachable: "];
+
+/// Why a run with these `results` could not have shown `symptom`. `None` if it could, or if that is another kind of failure.
 pub(super) fn missed_check(symptom: &Identity, results: &Results) -> Option<String> {
-    let name = symptom.detail.as_deref()?;
+    let (name, _) = split_place(symptom.detail.as_deref()?);
     let is_evaluated = match kind_of(symptom)? {
         // After a fix there may be no second primary to compare with the first.
         AnomalyKind::TwoPrimaries => is_observed,
-        // A fix may make the other kinds of assertions unreachable.
-        AnomalyKind::FailedAssertion if !name.starts_with("always: ") => return None,
+        AnomalyKind::FailedAssertion if MAY_BE_UNREACHED.iter().any(|kind| name.starts_with(kind)) => {
+            return None;
+        }
         _ => is_exercised,
     };
     match results.properties.iter().find(|property| property.name == name) {
@@ -22,7 +26,7 @@ pub(super) fn missed_check(symptom: &Identity, results: &Results) -> Option<Stri
     }
 }
 
-/// `None` unless an invariant or an assertion can have this `symptom`.
+/// `None` unless an invariant, an assertion or a test command can have this `symptom`.
 fn kind_of(symptom: &Identity) -> Option<AnomalyKind> {
     use AnomalyKind::{FailedAssertion, TwoPrimaries, ValueChanged, ValueDecreased, ValuesDiffer};
     [TwoPrimaries, ValuesDiffer, ValueDecreased, ValueChanged, FailedAssertion]
@@ -71,6 +75,7 @@ mod tests {
         assert_eq!(check("two-primaries", "one primary per term"), [true, true, false, false]);
         assert_eq!(check("failed-assertion", "always: sorted"), [true, false, false, false]);
         assert_eq!(check("failed-assertion", "unreachable: gap"), [true; 4]);
+        assert_eq!(check("failed-assertion", "suite"), [true, false, false, false]);
         assert_eq!(check("alarm", "corrupt"), [true; 4]);
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! An attempt counts only if it has a verdict, and if its faults really took place: the last three, and the
 //! last one of each kind. An action must complete, a crash must strike at its event, and a slow sync must delay
-//! a sync. If an invariant or an assertion has failed, the attempt must also have evaluated it.
+//! a sync. If an invariant, an assertion or a test command has failed, the attempt must also have evaluated it.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
