@@ -1,7 +1,10 @@
 //! `tribunal serve`: the runs of a store in the browser.
 //!
-//! It listens on loopback only, never writes, and serves nothing outside the store.
+//! It listens on loopback only, never writes, and serves nothing outside the store. Other users of the machine can reach
+//! its port, so it asks who is [visiting](visitor).
 #![expect(clippy::disallowed_methods, reason = "whether a run is going on is told by the machine's clock")]
+
+mod visitor;
 
 use std::cell::RefCell;
 use std::io;
@@ -20,6 +23,7 @@ use report::{Index, Run, terminal};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
+use self::visitor::Visitor;
 use crate::cli::CliError;
 use crate::cli::output::next_steps;
 
@@ -101,12 +105,13 @@ async fn serve(store: PathBuf, listen: SocketAddr) -> Result<(), CliError> {
 }
 
 async fn respond(mut stream: TcpStream, store: &Path, index: &RefCell<Index>) -> io::Result<()> {
+    let visitor = Visitor::of(stream.peer_addr()?, stream.local_addr()?);
     let mut received = Vec::new();
     let Response { status, kind, version, body } = loop {
         if REQUEST_BYTES_MAX < received.len() || stream.read_buf(&mut received).await? == 0 {
             return Ok(());
         }
-        if let Some(response) = answer(&received, store, index) {
+        if let Some(response) = answer(&received, visitor, store, index) {
             break response;
         }
     };
@@ -122,20 +127,23 @@ async fn respond(mut stream: TcpStream, store: &Path, index: &RefCell<Index>) ->
 }
 
 /// `None` until the head of the request is complete.
-fn answer(received: &[u8], store: &Path, index: &RefCell<Index>) -> Option<Response> {
+fn answer(received: &[u8], visitor: Visitor, store: &Path, index: &RefCell<Index>) -> Option<Response> {
     let mut headers = [EMPTY_HEADER; HEADERS_MAX];
     let mut request = Request::new(&mut headers);
     match request.parse(received) {
-        Ok(Status::Complete(_)) => Some(route(&request, store, index)),
+        Ok(Status::Complete(_)) => Some(route(&request, visitor, store, index)),
         Ok(Status::Partial) => None,
         Err(error) => Some(refused("400 Bad Request", &error.to_string())),
     }
 }
 
-fn route(request: &Request<'_, '_>, store: &Path, index: &RefCell<Index>) -> Response {
+fn route(request: &Request<'_, '_>, visitor: Visitor, store: &Path, index: &RefCell<Index>) -> Response {
     // Refuses other host names, so that no other site can read the runs through the user's browser.
     if !header(request, "host").is_some_and(is_local) {
         return refused("403 Forbidden", "this server answers to localhost only");
+    }
+    if !visitor.may_read(store, store) {
+        return refused("403 Forbidden", "these runs are shown only to the user who serves them");
     }
     let (Some("GET"), Some(path)) = (request.method, request.path) else {
         return refused("405 Method Not Allowed", "this server only answers GET");
@@ -146,7 +154,7 @@ fn route(request: &Request<'_, '_>, store: &Path, index: &RefCell<Index>) -> Res
         "/runs.json" => runs(index, header(request, "if-none-match")),
         path => match path.strip_prefix("/run/") {
             Some(file) => within(store, &percent_decode_str(file).decode_utf8_lossy())
-                .and_then(|path| file_or_page(&path)),
+                .and_then(|path| file_or_page(&path, visitor, store)),
             None => Err(io::ErrorKind::NotFound.into()),
         },
     };
@@ -194,11 +202,14 @@ fn within(store: &Path, name: &str) -> io::Result<PathBuf> {
 }
 
 /// A file as it is. For a directory the page of its run, which is written again on each request while the run is in progress.
-fn file_or_page(path: &Path) -> io::Result<Response> {
+fn file_or_page(path: &Path, visitor: Visitor, store: &Path) -> io::Result<Response> {
+    if !visitor.may_read(path, store) {
+        return Err(io::Error::new(io::ErrorKind::PermissionDenied, "this file is private"));
+    }
     if path.is_dir() {
         let page = path.join("report.html");
         if page.is_file() {
-            return file_or_page(&page);
+            return file_or_page(&page, visitor, store);
         }
         let (run, end) = match Run::read(path)? {
             run if is_recent(&path.join("journal.jsonl"), SystemTime::now()) => (run.in_progress(), LIVE),
@@ -225,7 +236,7 @@ mod tests {
 
     fn get(store: &Path, path: &str, host: &str) -> Response {
         let request = format!("GET {path} HTTP/1.1\r\nHost: {host}\r\n\r\n");
-        answer(request.as_bytes(), store, &RefCell::new(Index::of(store))).unwrap()
+        answer(request.as_bytes(), Visitor::Owner, store, &RefCell::new(Index::of(store))).unwrap()
     }
 
     #[test]
@@ -249,6 +260,14 @@ mod tests {
         }
         assert_eq!(get(&store, "/", "evil.example").status, "403 Forbidden");
         assert_eq!(get(&store, "/a b", "localhost").status, "400 Bad Request");
-        assert!(answer(b"GET / HTTP/1.1\r\nHost: local", &store, &RefCell::new(Index::of(&store))).is_none());
+        assert!(
+            answer(
+                b"GET / HTTP/1.1\r\nHost: local",
+                Visitor::Owner,
+                &store,
+                &RefCell::new(Index::of(&store))
+            )
+            .is_none()
+        );
     }
 }
