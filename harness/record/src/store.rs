@@ -6,6 +6,7 @@ pub mod file_list;
 pub mod files;
 pub mod layout;
 pub mod node_output;
+pub mod running;
 pub mod scratch;
 pub mod tidy;
 

@@ -9,7 +9,8 @@ use jiff::civil::DateTime;
 
 use super::file_list::FileList;
 use super::tidy::{directories, remove_links, remove_store_except};
-use super::{CAMPAIGNS, NAME_TIME, Store};
+use super::{CAMPAIGNS, NAME_TIME, RunDirectory, Store};
+use crate::aggregate::shard::Shard;
 
 const PLAN: &str = "plan.json";
 
@@ -50,8 +51,9 @@ pub(super) fn removable(root: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(campaigns)
 }
 
-/// Removes what `campaign` wrote, except the `needed` runs, whose paths are canonical.
+/// Removes what `campaign` wrote, except the `needed` runs, whose paths are canonical, and the runs of undiagnosed failures.
 pub(super) fn remove(campaign: &Path, needed: &BTreeSet<PathBuf>) -> io::Result<()> {
+    let needed = &needed.iter().cloned().chain(undiagnosed_runs(campaign)?).collect();
     let mut stores = Vec::from_iter(shards(campaign)?.iter().map(|shard| shard.join(SHARD_RUNS)));
     stores.push(campaign.join(BASE_RUNS));
     for store in stores.iter().filter(|store| !store.is_symlink()) {
@@ -65,6 +67,20 @@ pub(super) fn remove(campaign: &Path, needed: &BTreeSet<PathBuf>) -> io::Result<
     };
     written.remove_all(campaign);
     Ok(())
+}
+
+/// The canonical path of one run for each failure that has no finding. The campaign may have moved since it wrote their paths.
+fn undiagnosed_runs(campaign: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut runs = Vec::new();
+    for directory in shards(campaign)? {
+        let Ok(shard) = Shard::read(&directory.join("shard.json")) else { continue };
+        for bucket in shard.buckets.iter().filter(|it| it.group.is_invalid() && it.diagnosis.is_none()) {
+            let Some(record) = &bucket.group.failure.record else { continue };
+            let name = RunDirectory::open(record).name();
+            runs.extend(directory.join(SHARD_RUNS).join(name).canonicalize());
+        }
+    }
+    Ok(runs)
 }
 
 /// A campaign that is planned for a scheduler has a name of the user's choice, and may still wait for its workers.

@@ -1,10 +1,10 @@
 //! Which entries of its directory a run writes. From that comes the list of what may be removed later. A file that is not named here is
 //! never removed, so a run that writes a new kind of file needs its name here.
 
-use std::fs::Metadata;
+use std::fs::{self, Metadata};
 use std::io;
 use std::os::unix::fs::MetadataExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use jiff::civil::DateTime;
@@ -14,7 +14,7 @@ use replication::NodeId;
 
 use crate::store::file_list::FileList;
 use crate::store::files::is_temporary;
-use crate::store::{NAME_TIME, ORIGINAL, RunDirectory, SHRUNK};
+use crate::store::{CAMPAIGNS, NAME_TIME, ORIGINAL, RunDirectory, SHRUNK, running};
 
 /// The files that users are invited to edit.
 const SETTINGS: [&str; 2] = ["test.toml", "schedule.toml"];
@@ -167,8 +167,8 @@ pub(crate) fn written(run: &RunDirectory) -> io::Result<FileList> {
     if let Some(written) = FileList::read(run.path())? {
         return Ok(written);
     }
-    let ended = if is_original(run) { run.results().symlink_metadata().ok() } else { None };
-    let is_older = |found: &Metadata| ended.as_ref().map(|ended| changed(found) <= changed(ended));
+    let ended = if is_original(run) { end_of(run) } else { None };
+    let is_older = |found: &Metadata| ended.map(|ended| changed(found) <= ended);
     Ok(FileList::of(run.path(), |path, found| match Role::of(path) {
         None => false,
         Some(Role::Node) => found.is_dir(),
@@ -177,6 +177,16 @@ pub(crate) fn written(run: &RunDirectory) -> io::Result<FileList> {
         Some(Role::Tree) if found.is_dir() => ended.is_some(),
         Some(Role::Tree) => is_older(found).unwrap_or(false),
     }))
+}
+
+/// When `run` wrote its last file. A run that was killed has no results, and its nodes may have outlived its journal by a moment.
+fn end_of(run: &RunDirectory) -> Option<(i64, i64)> {
+    const MOMENT_S: i64 = 10;
+    if let Ok(results) = run.results().symlink_metadata() {
+        return Some(changed(&results));
+    }
+    let last = run.journal().symlink_metadata().or_else(|_| run.test().symlink_metadata()).ok()?;
+    running::was_killed(run).then(|| (last.ctime() + MOMENT_S, last.ctime_nsec()))
 }
 
 /// Whether the directory was created at the time that its name begins with.
@@ -207,18 +217,53 @@ fn is_node(name: &str) -> bool {
 
 /// Whether `path` is a store, a run, a pack or the directory of `tribunal try`.
 pub fn is_own_output(path: &Path) -> bool {
-    let is_named_after_time = |path: &Path| {
-        let name = path.file_name().and_then(|name| name.to_str()?.split('-').next());
-        name.is_some_and(|time| DateTime::strptime(NAME_TIME, time).is_ok())
-    };
     let is_store = || path.join("latest").read_link().is_ok_and(|run| is_named_after_time(&run));
     let is_run = || SETTINGS.iter().all(|name| path.join(name).exists());
     path.is_dir() && (is_named_after_time(path) || is_store() || is_run() || path.join(TRY_MARK).exists())
 }
 
+/// Whether `directory` has visible entries, but nothing that tribunal has put there.
+pub(super) fn is_users_directory(directory: &Path) -> bool {
+    let all = entries(directory);
+    let is_hidden =
+        |path: &PathBuf| path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."));
+    let is_ignored_by_git = fs::read(directory.join(".gitignore")).is_ok_and(|text| text == b"*\n");
+    !(is_ignored_by_git || all.iter().all(is_hidden) || all.iter().any(|path| is_entry_of_store(path)))
+}
+
+fn is_entry_of_store(path: &Path) -> bool {
+    let has_own_name = ["latest", "findings.json", CAMPAIGNS, "try"].iter().any(|name| path.ends_with(name));
+    has_own_name || is_own_output(path) || entries(path).iter().any(|run| is_named_after_time(run))
+}
+
+fn entries(directory: &Path) -> Vec<PathBuf> {
+    fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
+}
+
+fn is_named_after_time(path: &Path) -> bool {
+    let name = path.file_name().and_then(|name| name.to_str()?.split('-').next());
+    name.is_some_and(|time| DateTime::strptime(NAME_TIME, time).is_ok())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_directory_is_the_users_if_it_has_files_but_no_runs() {
+        let check = |files: &[&str]| {
+            let directory = tempfile::tempdir().unwrap();
+            for file in files {
+                let path = directory.path().join(file);
+                fs::create_dir_all(path.parent().unwrap()).unwrap();
+                fs::write(path, "").unwrap();
+            }
+            is_users_directory(directory.path())
+        };
+        assert!(check(&["orders.py"]) && check(&["src/lib.rs", ".gitignore"]));
+        assert!(!check(&[]) && !check(&[".gitkeep"]) && !check(&["findings.json"]));
+        assert!(!check(&["notes.txt", "vr-append/20260101T000000.000Z-7/results.json"]));
+    }
 
     #[test]
     fn the_files_of_the_operator_belong_to_their_run() {

@@ -2,7 +2,7 @@
 //!
 //! The data directories of databases, which are by far the largest, are removed first, then valid runs, then campaigns and searches,
 //! oldest first. The latest run of each kind and the latest campaign stay. A run that failed is removed only with its campaign, and
-//! never while its finding is open.
+//! never while its finding is open, or if it is the only run of a failure that was not diagnosed.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
@@ -15,7 +15,7 @@ use crate::store::dedup::large_files;
 use crate::store::file_list::bytes_of;
 use crate::store::files::optional;
 use crate::store::layout::{BEFORE_RECOVERY, Role, named_nodes, written};
-use crate::store::{RunDirectory, Store, campaigns};
+use crate::store::{RunDirectory, Store, campaigns, running};
 
 /// The most that the data directories of databases and the large files in the systems of valid runs take up in a store, in bytes. Those of
 /// older runs are removed.
@@ -50,7 +50,7 @@ pub struct Tidied {
 /// When a directory cannot be read. What cannot be removed stays.
 pub fn tidy(root: &Path, bytes_max: u64, extent: Extent) -> io::Result<Tidied> {
     super::scratch::remove_abandoned(root)?;
-    let runs = finished_runs(root)?;
+    let runs = runs_where(root, |run| is_finished(run) || running::was_killed(run))?;
     let bytes_before = match extent {
         Extent::Data => runs.iter().map(bytes_of_data).sum(),
         Extent::ValidRuns => bytes_of(&fs_err::canonicalize(root)?),
@@ -175,11 +175,19 @@ impl Tidied {
 
 /// The runs that have ended, the oldest first. Those of campaigns are not among them.
 pub fn finished_runs(root: &Path) -> io::Result<Vec<RunDirectory>> {
+    runs_where(root, is_finished)
+}
+
+fn is_finished(run: &RunDirectory) -> bool {
+    run.test().is_file() && run.results().is_file()
+}
+
+fn runs_where(root: &Path, is_wanted: fn(&RunDirectory) -> bool) -> io::Result<Vec<RunDirectory>> {
     let mut runs = Vec::new();
     for kind in directories(root)? {
         runs.extend(directories(&kind)?.into_iter().map(RunDirectory::open));
     }
-    runs.retain(|run| run.test().is_file() && run.results().is_file());
+    runs.retain(is_wanted);
     // The name of a run begins with its time.
     runs.sort_by_key(|run| run.path().file_name().map(OsStr::to_owned));
     Ok(runs)
@@ -254,6 +262,23 @@ mod tests {
         let path = run.path().join(name);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, text).unwrap();
+    }
+
+    #[test]
+    fn the_data_of_a_killed_run_is_removed_but_not_that_of_one_in_progress() {
+        let root = tempfile::tempdir().unwrap();
+        let run = Store::at(root.path()).create("kv-append", 1, Timestamp::now()).unwrap();
+        write(&run, "test.toml", "");
+        write(&run, "n1/data/log", "data");
+        let has_data_after_tidy = || {
+            tidy(root.path(), 0, Extent::ValidRuns).unwrap();
+            run.path().join("n1/data/log").exists()
+        };
+        let running = running::Running::mark(&run).unwrap();
+        assert!(has_data_after_tidy());
+        drop(running);
+        write(&run, "running.lock", "");
+        assert!(!has_data_after_tidy());
     }
 
     /// A run with a node's data, as versions without a list left it.

@@ -18,7 +18,7 @@ use crate::cli::{CliError, memory};
 #[derive(Debug, Args)]
 #[command(
     after_help = "First the data directories of databases are removed, then valid runs, then searches and campaigns, the oldest first.\n\
-                  Single runs that failed, the runs of open findings, the latest run of each kind, the latest search or campaign,\n\
+                  Single runs that failed, the runs of open findings and undiagnosed failures, the latest run of each kind, the latest search or campaign,\n\
                   and files that you added stay.\n\n\
                   Example: tribunal tidy --to 2GB"
 )]
@@ -27,7 +27,7 @@ pub struct TidyArgs {
     #[arg(long, default_value = "store")]
     store: PathBuf,
     /// The size to which the store is reduced
-    #[arg(long, default_value = "1GB", value_parser = memory::parse)]
+    #[arg(long, default_value = "1GB", value_parser = parse_size)]
     to: u64,
     #[command(flatten)]
     json: JsonArg,
@@ -58,5 +58,27 @@ impl TidyArgs {
             "bytes_left": tidied.bytes_left(),
         }))?;
         Ok(VALID)
+    }
+}
+
+/// A bare `2` would mean two bytes, and remove all that may be removed.
+fn parse_size(text: &str) -> Result<u64, &'static str> {
+    let has_unit = text.trim_end().ends_with(char::is_alphabetic);
+    match memory::parse(text) {
+        Ok(bytes) if has_unit => Ok(bytes),
+        Ok(_) | Err(_) => Err("a size is a number with a unit, such as 2GB or 500MB"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_size_needs_a_unit() {
+        assert_eq!(
+            ["2GB", "1B", "2", "2.5"].map(|text| parse_size(text).ok()),
+            [Some(2_000_000_000), Some(1), None, None]
+        );
     }
 }

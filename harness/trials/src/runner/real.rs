@@ -14,6 +14,7 @@ use processes::host::machine_time;
 use processes::judge::limit_disk_use;
 use processes::runner::Runner;
 use record::results::{Results, VerdictKind};
+use record::store::running::Running;
 use record::store::tidy::drop_data;
 use record::store::{RunDirectory, Store, layout};
 use record::text::quoting::shell;
@@ -57,7 +58,9 @@ impl Executor for Lab {
         let started = machine_time();
         case.test.system.check_installed().map_err(io::Error::other)?;
         let directory = case.create_in(store)?;
+        let running = Running::mark(&directory)?;
         let results = run_in(case, &directory, started, self.options)?;
+        drop(running);
         if case.test.system.is_external() {
             // Databases leave a hundred megabytes a run, and after a valid one nobody looks at them.
             if results.verdict == VerdictKind::Valid {
