@@ -85,6 +85,12 @@ impl ExplainArgs {
                 ))?;
                 run = today;
                 answer = self.ask(&run, &case)?;
+            } else {
+                let verdict = today.results.verdict;
+                terminal::print(&format!(
+                    "A new run of the case is {verdict}: {}\n",
+                    path(today.folder.path())
+                ))?;
             }
         }
         match answer {
