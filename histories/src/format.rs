@@ -60,6 +60,12 @@ impl Format {
     /// All formats.
     pub const ALL: [Self; 4] = [Self::Auto, Self::Jsonl, Self::Edn, Self::Porcupine];
 
+    /// The format of an uncompressed history that begins with `head`. `None` if that is no history.
+    #[must_use]
+    pub fn of_head(head: &[u8]) -> Option<Self> {
+        Head::of(head).map(|head| head.format)
+    }
+
     /// The name in options and messages.
     #[must_use]
     pub const fn name(self) -> &'static str {

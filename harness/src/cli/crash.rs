@@ -20,6 +20,7 @@ use strum::VariantNames;
 
 use super::CliError;
 use super::duration::parse;
+use super::output::kind::Kind;
 use super::output::next_steps;
 use super::warning::no_effect;
 
@@ -98,6 +99,10 @@ impl CrashArgs {
     pub fn execute(self) -> Result<u8, CliError> {
         let settings = self.settings();
         settings.validate().map_err(CliError::arguments)?;
+        files::check_store(&self.store).map_err(CliError::arguments)?;
+        if let Some(junit) = &self.junit {
+            Kind::JUnit.check(junit)?;
+        }
         if self.promise == Some(Promise::Opens) && self.lines != LineModel::Set {
             no_effect("lines", "with --promise opens");
         }

@@ -2,6 +2,7 @@
 
 pub(super) mod console;
 pub(super) mod json;
+pub(super) mod kind;
 pub(super) mod next_steps;
 
 use std::fs;

@@ -64,6 +64,7 @@ impl RunArgs {
     /// # Errors
     /// When the arguments contradict each other, or the machine cannot run real clusters. No run has started then.
     pub fn execute(mut self, registry: &Registry) -> Result<u8, CliError> {
+        files::check_store(&self.store).map_err(CliError::arguments)?;
         let given = self.settings.clone();
         let template = self.complete_settings(registry)?;
         unused_options::warn(&given, &template);

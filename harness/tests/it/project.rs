@@ -53,6 +53,29 @@ fn a_campaign_beside_the_file_of_a_project_tests_that_project() {
 }
 
 #[test]
+fn no_output_replaces_a_file_of_the_project() {
+    let manifest = "run = './server'";
+    let home =
+        Home::with(&[("kv.toml", manifest), ("h.edn", "{:type :ok, :f :write, :value 1, :process 0}")]);
+    let commands = [
+        "run pb -w append --world sim --junit",
+        "search pb --junit",
+        "check h.edn --report",
+        "check h.edn --certificate",
+        "convert h.edn --to jsonl",
+    ];
+    for command in commands {
+        home.run(&format!("{command} kv.toml")).complains(254, &["kv.toml exists, and is not a"]);
+    }
+    assert_eq!(home.read("kv.toml"), manifest);
+
+    let home = Home::with(&[("store/orders.py", "pass")]);
+    for command in ["run pb --world sim", "search pb"] {
+        home.run(command).complains(254, &["`store` has files of your own", "--store"]);
+    }
+}
+
+#[test]
 fn init_writes_the_file_of_the_project_once() {
     let home = Home::new();
     home.run("search").complains(254, &["tribunal init"]);

@@ -9,6 +9,8 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::layout::is_users_directory;
+
 const TEMPORARY_PREFIX: &str = ".tmp";
 
 /// Size of the buffer of a file that is being written, in bytes.
@@ -41,10 +43,22 @@ pub fn write_with(path: &Path, fill: impl FnOnce(&mut BufWriter<&File>) -> io::R
 /// Creates `directory` and its parents. If one of them is a new `store`, the default one, Git will ignore that. A directory that
 /// exists, or whose name the user has chosen, may be meant to be committed.
 pub fn create_in_store(directory: &Path) -> io::Result<()> {
+    check_store(directory)?;
     let new_store =
         directory.ancestors().take_while(|path| !path.exists()).find(|path| *path == Path::new("store"));
     fs_err::create_dir_all(directory)?;
     new_store.map_or(Ok(()), |store| fs_err::write(store.join(".gitignore"), "*\n"))
+}
+
+/// Refuses a `directory` in the default store, if that name belongs to a directory of the user, such as a package of the project.
+pub fn check_store(directory: &Path) -> io::Result<()> {
+    let store = Path::new("store");
+    if directory.starts_with(store) && is_users_directory(store) {
+        return Err(io::Error::other(
+            "the directory `store` has files of your own, and no runs; choose another directory for runs with --store",
+        ));
+    }
+    Ok(())
 }
 
 /// Checks that [`write`] can create the file at `path`, without touching an existing one.

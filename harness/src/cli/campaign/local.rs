@@ -25,6 +25,7 @@ pub(in crate::cli) struct LocalCampaign {
 impl LocalCampaign {
     pub(in crate::cli) fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         let mut goals = self.what.goals(registry)?;
+        files::check_store(&self.store).map_err(CliError::arguments)?;
         // The JUnit file may be meant to go into the store.
         files::create_in_store(&self.store)?;
         let output = self.results.check(&goals, registry)?;

@@ -16,6 +16,7 @@ use trials::Registry;
 use super::super::CliError;
 use super::base::{Bases, Repeater};
 use crate::cli::output::json::JsonArg;
+use crate::cli::output::kind::Kind;
 
 /// GitHub refuses longer summaries.
 const STEP_SUMMARY_BYTES_MAX: usize = 1 << 20;
@@ -55,6 +56,7 @@ impl ResultArgs {
     /// The file of `--junit`, once it is known to be writable.
     pub(in crate::cli) fn junit(&self) -> Result<Option<&Path>, CliError> {
         if let Some(junit) = &self.junit {
+            Kind::JUnit.check(junit)?;
             files::check_writable(junit).map_err(|error| CliError::arguments(format!("--junit: {error}")))?;
         }
         Ok(self.junit.as_deref())

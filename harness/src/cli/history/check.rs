@@ -27,6 +27,7 @@ use serde_json::{Value, json};
 
 use super::read_args::ReadArgs;
 use super::source::{self, HistorySource};
+use crate::cli::output::kind::Kind;
 use crate::cli::warning::{no_effect, no_effect_of};
 use crate::cli::{CliError, duration, memory, output};
 use expectation::{Expectation, REFUSED};
@@ -276,6 +277,14 @@ impl CheckArgs {
         }
         for output in self.certificate(&found.path).iter().chain(&self.report) {
             output::keep(&found.path, output)?;
+        }
+        if self.certificate.is_some()
+            && let Some(file) = self.certificate(&found.path)
+        {
+            Kind::Certificate.check(&file)?;
+        }
+        if let Some(file) = &self.report {
+            Kind::Page.check(file)?;
         }
         Ok(Input { found, plan, read: begin.elapsed() })
     }

@@ -12,6 +12,7 @@ use record::store::files;
 
 use super::read_args::ReadArgs;
 use super::source;
+use crate::cli::output::kind::Kind;
 use crate::cli::warning::warn;
 use crate::cli::{CliError, output};
 
@@ -47,6 +48,7 @@ impl ConvertArgs {
         let header = found.header().unwrap_or_else(Header::of_unknown_start);
         if let Some(out) = &self.out {
             output::keep(&found.path, out)?;
+            Kind::History(self.to).check(out)?;
             files::write_with(out, |out| write_under(&header, out, history, self.to))?;
             return Ok(VALID);
         }
