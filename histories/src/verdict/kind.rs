@@ -185,7 +185,7 @@ kinds! {
         "The number of messages an operation takes is bounded.",
         "Look for messages that are sent again before an answer can arrive.";
     Alarm, "alarm", Logs, 46, "A node logged an alarm",
-        "No line of a node's log matches the alarms of its manifest.",
+        "No line of a node's log reports a crash, or matches the alarms of its manifest.",
         "Read the node's log around this time.";
     MalformedReply, "malformed-reply", Clients, 50, "A reply does not match its request",
         "A reply has the type, the fields and the accesses that its request asks for.",

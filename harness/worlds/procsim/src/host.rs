@@ -63,7 +63,7 @@ use crate::watch::CallWatch;
 pub use idle_loops::IdleLoops;
 pub(crate) use process::{AfterStop, Groups, Priority, Process, ProcessId, Thread, ThreadId, open_pidfd};
 pub(crate) use scheduler::{Scheduler, Wait};
-pub use shortcuts::FullSpeed;
+pub use shortcuts::{Availability, FullSpeed};
 pub(crate) use step::{Outcome, Step};
 pub(crate) use timers::{AtClockStep, Setting, Target, TimerId, TimerSignal, Timers};
 

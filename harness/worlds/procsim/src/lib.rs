@@ -65,7 +65,7 @@ pub use code::stalls::{Site, StallId, StalledThread};
 pub use cpu_time::cpu_time_of_ended_programs;
 pub use cpuid::MaskedCpu;
 pub use error::{Error, Obstacle};
-pub use host::{Event, FullSpeed, HostConfig, HostId, IdleLoops, Preemption};
+pub use host::{Availability, Event, FullSpeed, HostConfig, HostId, IdleLoops, Preemption};
 pub use inputs::Input;
 pub use launch::{Program, Role, check};
 pub use namespaces::{LAYER, STORAGE};

@@ -241,7 +241,7 @@ impl TracedWorld {
     /// Runs the simulation until something happens, at the latest until the virtual time `until`.
     fn advance(&mut self, mut until: Duration) -> io::Result<()> {
         until = until.min(self.cluster.simulation.now() + ADVANCE_MAX);
-        self.cluster.simulation.note_downtime(self.downtime.is_down(self.cluster.simulation.now()));
+        self.cluster.simulation.note_availability(self.downtime.availability(self.cluster.simulation.now()));
         let clients = self.cluster.hosts.clients();
         if self.clients.flush()? {
             self.cluster.simulation.notify(clients)?;

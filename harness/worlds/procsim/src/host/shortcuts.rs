@@ -44,6 +44,13 @@ struct Load {
     updated: Time,
 }
 
+/// Whether the users of the programs get answers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Availability {
+    Up,
+    Down,
+}
+
 impl FullSpeed {
     /// `None` before it begins.
     pub(crate) fn allowance_at(self, now: Time) -> Option<Duration> {

@@ -8,7 +8,7 @@ use super::Simulation;
 use nemesis_policy::fault::FunctionName;
 
 use crate::time::Time;
-use crate::{Binaries, FullSpeed, HostId, IdleLoops, Site, StallId, StalledThread};
+use crate::{Availability, Binaries, FullSpeed, HostId, IdleLoops, Site, StallId, StalledThread};
 
 impl Simulation {
     /// Only the programs that are started with this environment variable are under test, and those that they start.
@@ -57,8 +57,8 @@ impl Simulation {
 
     /// Tells whether the users of the programs have been waiting in vain. Messages that never pause are then taken for a storm even if
     /// each one is new.
-    pub const fn note_downtime(&mut self, is_down: bool) {
-        self.network.storms.is_down = is_down;
+    pub const fn note_availability(&mut self, availability: Availability) {
+        self.network.storms.availability = availability;
     }
 
     /// The programs under test that start from now on note the functions that they enter in `directory`, for [`binaries::coverage`].

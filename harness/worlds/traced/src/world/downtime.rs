@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use histories::{Completion, Invocation, Outcome, Process};
+use procsim::Availability;
 
 /// The system is down if no read, or no write, has succeeded for so long.
 const DOWN_AFTER: Duration = Duration::from_secs(2);
@@ -37,7 +38,8 @@ impl Downtime {
         }
     }
 
-    pub(super) fn is_down(&self, now: Duration) -> bool {
-        self.waiting_since.values().any(|since| *since + DOWN_AFTER <= now)
+    pub(super) fn availability(&self, now: Duration) -> Availability {
+        let is_down = self.waiting_since.values().any(|since| *since + DOWN_AFTER <= now);
+        if is_down { Availability::Down } else { Availability::Up }
     }
 }

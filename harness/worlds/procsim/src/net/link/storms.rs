@@ -12,7 +12,7 @@ use super::{LATENCY_MAX, QUEUE_DELAY_MAX};
 use crate::net::packet::Body;
 use crate::net::stream::SEGMENT_BYTES_MAX;
 use crate::time::Time;
-use crate::{FullSpeed, HostId, IdleLoops};
+use crate::{Availability, FullSpeed, HostId, IdleLoops};
 
 /// A score is a time, so that the allowance of [`FullSpeed`] can replace this one.
 const ALLOWANCE: Duration = Duration::from_millis(600);
@@ -39,7 +39,7 @@ pub(crate) struct Storms {
     pub(crate) idle_loops: IdleLoops,
     pub(crate) full_speed: Option<FullSpeed>,
     /// Whether the system has stopped answering.
-    pub(crate) is_down: bool,
+    pub(crate) availability: Availability,
     pub(crate) last_delay: Option<Time>,
     /// By the two hosts, in ascending order.
     exchanges: BTreeMap<[HostId; 2], Exchange>,
@@ -61,7 +61,7 @@ impl Storms {
         Self {
             idle_loops: IdleLoops::Simulated,
             full_speed: None,
-            is_down: false,
+            availability: Availability::Up,
             last_delay: None,
             exchanges: BTreeMap::new(),
         }
@@ -75,7 +75,7 @@ impl Storms {
         let allowance =
             self.full_speed.and_then(|full_speed| full_speed.allowance_at(now)).unwrap_or(ALLOWANCE);
         let exchange = self.exchanges.entry(pair(from, to)).or_default();
-        let is_suspect = exchange.count(now, body.payload(), self.is_down);
+        let is_suspect = exchange.count(now, body.payload(), self.availability);
         exchange.score = exchange.score.min(allowance.saturating_add(EXCESS_MAX));
         let mut delay = Duration::ZERO;
         if is_suspect && allowance < exchange.score {
@@ -99,7 +99,7 @@ impl Storms {
 
 impl Exchange {
     /// Returns whether `payload` has raised the score.
-    fn count(&mut self, now: Time, payload: &[u8], is_down: bool) -> bool {
+    fn count(&mut self, now: Time, payload: &[u8], availability: Availability) -> bool {
         if self.busy_until < now {
             self.score = self.score.saturating_sub(PROGRESS + PAUSE_FACTOR * now.since(self.busy_until));
             return false;
@@ -109,7 +109,7 @@ impl Exchange {
             return false;
         }
         let is_new = self.remember(payload);
-        if is_new && !is_down {
+        if is_new && availability == Availability::Up {
             self.score = self.score.saturating_sub(PROGRESS);
             return false;
         }
@@ -158,7 +158,7 @@ mod tests {
 
     #[test]
     fn only_messages_that_neither_pause_nor_lead_anywhere_are_slowed_down() {
-        let down = || Storms { is_down: true, ..Storms::new() };
+        let down = || Storms { availability: Availability::Down, ..Storms::new() };
         assert!(messages(Storms::new(), Duration::ZERO, |_| 7) < 2_000);
         assert!(messages(down(), Duration::ZERO, |count| count) < 5_000);
         assert_eq!(messages(Storms::new(), Duration::ZERO, |count| count), 20_000);
