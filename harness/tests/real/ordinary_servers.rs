@@ -64,7 +64,11 @@ fn calibrating() {
 fn temporary_files() {
     let workdir = built(&[]);
     let script = "for at in /tmp /dev/shm /var/tmp; do [ -e $at/file ] && echo $at; true >$at/file; sync $at/file $at; done";
-    describe(&workdir, &format!("run = '{script}; echo listed; exec ./server none >/dev/null'"));
+    let has_own_device = "[ $(stat -c %d .) != $(stat -c %d /dev/shm) ] || exit 1";
+    describe(
+        &workdir,
+        &format!("run = '{has_own_device}; {script}; echo listed; exec ./server none >/dev/null'"),
+    );
     let kill = "{ from = '0.3s', until = '0.5s', fault = 'kill', target = 'all' }";
     let power = "{ from = '1s', until = '1.2s', fault = 'power', target = 'all' }";
     workdir.write("faults.toml", format!("fault = [{kill}, {power}]"));

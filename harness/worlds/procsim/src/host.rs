@@ -303,9 +303,9 @@ impl Host {
         self.processes.insert(ProcessId::FIRST, Process::first(thread.tracee.tid())?);
         self.devices = Devices::of(thread.tracee.tid())?;
         // Its other file systems are new.
-        let storage = self.namespaces.storage_device()?;
-        self.file_times.keep_only(&[storage, LAYER_DEVICE]);
-        self.last_inodes.retain(|device, _| *device == storage);
+        let lasting = self.namespaces.lasting_devices()?;
+        self.file_times.keep_only(&[&lasting[..], &[LAYER_DEVICE]].concat());
+        self.last_inodes.retain(|device, _| lasting.contains(device));
         self.segments = Segments::default();
         self.unwatched.clear();
         self.settings.clear();

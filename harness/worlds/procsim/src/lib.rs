@@ -68,7 +68,7 @@ pub use error::{Error, Obstacle};
 pub use host::{Availability, Event, FullSpeed, HostConfig, HostId, IdleLoops, Preemption};
 pub use inputs::Input;
 pub use launch::{Program, Role, check};
-pub use namespaces::{LAYER, STORAGE};
+pub use namespaces::{LAYER, MEMORY, STORAGE};
 pub use net::{CapturedPacket, Hold, LinkConditions, LinkProbe, PacketKind, Traffic};
 pub use profile::{Profile, ProgramCost};
 pub use simulation::{Config, Forked, Simulation, Surroundings};

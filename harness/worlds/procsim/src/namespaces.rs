@@ -27,6 +27,10 @@ pub const STORAGE: &str = "/dev/shm";
 /// of the storage.
 pub const LAYER: &str = "/dev/shm/layer";
 
+/// The name of another tmpfs in the storage, for the `/tmp` and `/dev/shm` of a host that runs programs of the machine. It must be a
+/// device of its own: MariaDB does not sync a log that is on the device of `/dev/shm`.
+pub const MEMORY: &str = "memory";
+
 /// The capacity of each host's storage.
 pub(crate) const STORAGE_BYTES: u64 = 4 << 30;
 
@@ -132,6 +136,23 @@ impl Namespaces {
         Ok(File::open(self.storage().join(name))?.into())
     }
 
+    /// `None` if the host has no [`MEMORY`].
+    pub(crate) fn open_memory(&self) -> io::Result<Option<OwnedFd>> {
+        if self.software != Software::Machine {
+            return Ok(None);
+        }
+        Ok(Some(File::open(self.storage().join(MEMORY))?.into()))
+    }
+
+    /// The devices whose files outlive the host's programs.
+    pub(crate) fn lasting_devices(&self) -> io::Result<Vec<u64>> {
+        let mut devices = vec![self.storage_device()?];
+        if let Some(memory) = self.open_memory()? {
+            devices.push(File::from(memory).metadata()?.dev());
+        }
+        Ok(devices)
+    }
+
     pub(crate) fn storage_device(&self) -> io::Result<u64> {
         Ok(self.storage.metadata()?.dev())
     }
@@ -162,6 +183,11 @@ fn set_up(name: &str, address: Ipv4Addr, software: Software) -> io::Result<()> {
     if software.root().is_some() {
         fs::create_dir(LAYER)?;
         mount(Some("tmpfs"), LAYER, Some("tmpfs"), flags, Some(&*options))?;
+    }
+    if software == Software::Machine {
+        let memory = Path::new(STORAGE).join(MEMORY);
+        fs::create_dir(&memory)?;
+        mount(Some("tmpfs"), &memory, Some("tmpfs"), flags, Some(&*options))?;
     }
     Ok(())
 }

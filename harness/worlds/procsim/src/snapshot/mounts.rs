@@ -84,8 +84,14 @@ impl View {
             layer.finish()?;
             translation.devices.insert(layer.devices[0], layer.devices[1]);
         }
+        let mut copies = vec![storage];
+        if let Some((original, copy)) = host.namespaces.open_memory()?.zip(namespaces.open_memory()?) {
+            let memory = Tmpfs::copy([original, copy], host, namespaces, descriptions, budget)?;
+            translation.devices.insert(memory.devices[0], memory.devices[1]);
+            copies.push(memory);
+        }
         Ok(Self {
-            copies: vec![storage],
+            copies,
             storage_mount,
             mounts: Vec::new(),
             root: None,

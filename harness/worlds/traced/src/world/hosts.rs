@@ -17,12 +17,12 @@ use contract::system::{EVENT_LOG, HOSTS_FILE, SHARED_VOLUMES, SIMULATED_VARIABLE
 use contract::{Addresses, NodeConfig, NodeProgram, ProcessSystem};
 use nemesis::lab::{FileView, name_hosts};
 use nemesis_policy::Roster;
-use nemesis_policy::node_files::{Access, Directory, Files, ROOT, Root, RootMount, Source, Users};
+use nemesis_policy::node_files::{Access, Directory, Files, IN_MEMORY, ROOT, Root, RootMount, Source, Users};
 use nemesis_policy::runbook::Version;
 use processes::cluster::OUTPUTS;
 use processes::cluster::operations::Roots;
 use procsim::{
-    HostConfig, HostId, LAYER, Preemption, Program, Role, RootConfig, STORAGE, Simulation, Software,
+    HostConfig, HostId, LAYER, MEMORY, Preemption, Program, Role, RootConfig, STORAGE, Simulation, Software,
 };
 use rand::Rng;
 use replication::NodeId;
@@ -141,6 +141,9 @@ impl Hosts {
             let storage = simulation.storage(hosts.id(node));
             let home = storage.join(node.as_str());
             fs::create_dir_all(home.join(DATA[0]))?;
+            if storage.join(MEMORY).exists() {
+                symlink(Path::new("..").join(MEMORY), home.join(IN_MEMORY))?;
+            }
             system.save(&storage.join(SYSTEM))?;
             if let Some(shared) = &hosts.shared_volumes {
                 symlink(shared, storage.join(SHARED_VOLUMES))?;
