@@ -68,6 +68,8 @@ pub(crate) struct Search {
 pub(crate) enum Subject<'a> {
     Nemesis(Member),
     Workload(&'a str),
+    /// What an action does to the disk shows only after a restart.
+    CrashAfterAction,
 }
 
 /// The settings with which a cluster starts. Runs that agree in them can begin at one snapshot.
@@ -178,7 +180,7 @@ impl Search {
     /// All that the search has to test, in the order of the plan.
     pub(crate) fn subjects<'a>(&self, plan: &'a Plan) -> Vec<Subject<'a>> {
         let all = self.open_cells().flat_map(|cell| Subject::all_of(&plan.goals.cells[cell]));
-        distinct(all.filter(|subject| !self.idle.iter().any(|idle| *subject == Subject::Nemesis(*idle))))
+        distinct(all.filter(|subject| !self.idle.iter().any(|idle| subject.needs(*idle))))
     }
 
     /// How many nemeses no run has begun with. `begun` counts the runs of a cell that can run now.
@@ -200,7 +202,7 @@ impl Search {
             let counts = &shard.cells[cell];
             tested.extend(Subject::all_of(&plan.goals.cells[cell]).filter(|subject| match subject {
                 Subject::Nemesis(nemesis) => injections(counts, *nemesis).with_verdict > 0,
-                Subject::Workload(_) => counts.unknown < counts.runs,
+                Subject::Workload(_) | Subject::CrashAfterAction => counts.unknown < counts.runs,
             }));
         }
         self.subjects(plan).into_iter().filter(|subject| !tested.contains(subject)).collect()
@@ -283,10 +285,25 @@ impl<'a> Subject<'a> {
         Subject::all_of(cell).any(|subject| subject == self)
     }
 
+    fn needs(self, nemesis: Member) -> bool {
+        match self {
+            Self::Nemesis(own) => own == nemesis,
+            Self::Workload(_) => false,
+            Self::CrashAfterAction => nemesis.family == FaultFamily::Action || is_crash(nemesis),
+        }
+    }
+
     fn all_of(cell: &'a Cell) -> impl Iterator<Item = Self> {
         let needed = if cell.long_run.is_some() { None } else { Some(cell.faults.members()) };
-        needed.into_iter().flatten().map(Self::Nemesis).chain([Self::Workload(&cell.workload)])
+        let nemeses = needed.into_iter().flatten();
+        let has_action = nemeses.clone().any(|nemesis| nemesis.family == FaultFamily::Action);
+        let pair = (has_action && nemeses.clone().any(is_crash)).then_some(Self::CrashAfterAction);
+        nemeses.map(Self::Nemesis).chain(pair).chain([Self::Workload(&cell.workload)])
     }
+}
+
+const fn is_crash(nemesis: Member) -> bool {
+    matches!(nemesis.family, FaultFamily::Kill | FaultFamily::Power)
 }
 
 impl<'a> Start<'a> {

@@ -455,6 +455,15 @@ fn a_mix_takes_half_the_time_of_its_workloads_and_gives_each_half_its_rate() {
 }
 
 #[test]
+fn actions_need_a_run_with_crashes() {
+    let plan = plan("actions.compact = 'true'", "workload = 'append'\nnemesis = 'action,kill'");
+    let summary = search(&plan, 30, |cell| (1 < nemeses(cell).count()).then_some(Cause::Vacuous));
+    assert_eq!(summary.verdict, VerdictKind::Unknown);
+    assert!(summary.unfulfilled[0].result.contains("these faults: a crash after an action"), "{summary:?}");
+    assert_eq!(search(&plan, 30, |_| None).verdict, VerdictKind::Valid);
+}
+
+#[test]
 fn each_workload_needs_a_run_with_a_verdict() {
     let plan = plan("", "workload = 'append,lease'\nnemesis = 'pause'");
     let summary = search(&plan, 40, |cell| (cell.workload == "lease").then_some(Cause::Vacuous));

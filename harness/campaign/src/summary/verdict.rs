@@ -85,6 +85,7 @@ impl Summary {
         for subject in search.untested(&self.plan, &self.total) {
             match subject {
                 Subject::Nemesis(nemesis) => faults.push(nemesis.name),
+                Subject::CrashAfterAction => faults.push("a crash after an action"),
                 Subject::Workload(name) => workloads.push(name),
             }
         }
