@@ -74,9 +74,14 @@ pub(super) fn check(facts: Facts<'_>, results: &mut Results) -> Option<Check> {
         downtimes.retain(|downtime| downtime.length_ns() > nanos(bound));
         (selection, downtimes)
     }));
-    // A downtime that CPU contention does not explain takes precedence, even if another one was longer.
-    let (selection, QuorumDowntime { downtime, quorum }) = first_too_long(&long, &connected, bound, left_ns)
-        .or_else(|| first_too_long(&long, &connected, bound, Outage::length_ns))?;
+    let proven_ns = |selection, downtime| {
+        if was_asked_when_due(facts, selection, downtime) { downtime.length_ns() } else { 0 }
+    };
+    // A downtime that is proven, and that CPU contention does not explain, takes precedence, even if another one was longer.
+    let (selection, QuorumDowntime { downtime, quorum }) =
+        first_too_long(&long, &connected, bound, |selection, it| proven_ns(selection, it).min(left_ns(it)))
+            .or_else(|| first_too_long(&long, &connected, bound, proven_ns))
+            .or_else(|| first_too_long(&long, &connected, bound, |_, it| it.length_ns()))?;
     let exits = observations.unexpected_exits.iter().map(|exit| (exit.node, Time(nanos(exit.at))));
     let exits = exits.filter(|(node, at)| quorum.nodes.contains(node) && *at < quorum.window.to);
     let exit = exits.min_by_key(|(_, at)| *at);
@@ -116,10 +121,11 @@ fn first_too_long<'a>(
     downtimes: &[(Selection<'a>, Vec<Outage>)],
     connected: &[ConnectedQuorum],
     bound: Duration,
-    length_ns: impl Fn(Outage) -> u64,
+    length_ns: impl Fn(Selection<'a>, Outage) -> u64,
 ) -> Option<(Selection<'a>, QuorumDowntime)> {
     downtimes.iter().find_map(|(selection, downtimes)| {
-        let longest = quorums::longest_downtime(downtimes, connected, &length_ns)?;
+        let length_ns = |downtime| length_ns(*selection, downtime);
+        let longest = quorums::longest_downtime(downtimes, connected, length_ns)?;
         (length_ns(longest.downtime) > nanos(bound)).then_some((*selection, longest))
     })
 }
