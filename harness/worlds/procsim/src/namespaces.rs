@@ -29,7 +29,7 @@ pub const LAYER: &str = "/dev/shm/layer";
 
 /// The name of another tmpfs in the storage, for the `/tmp` and `/dev/shm` of a host that runs programs of the machine. It must be a
 /// device of its own: MariaDB does not sync a log that is on the device of `/dev/shm`.
-pub const MEMORY: &str = "memory";
+pub const MEMORY: &str = "in-memory";
 
 /// The capacity of each host's storage.
 pub(crate) const STORAGE_BYTES: u64 = 4 << 30;
