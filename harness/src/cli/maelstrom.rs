@@ -472,7 +472,7 @@ fn write(parent: &Path, files: &[(&str, &str)]) -> Result<String, CliError> {
     let mut hasher = DefaultHasher::new();
     files.hash(&mut hasher);
     let directory = parent.join(format!("{:016x}", hasher.finish()));
-    fs_err::create_dir_all(&directory)?;
+    record::store::files::create_in_store(&directory)?;
     for (name, text) in files {
         record::store::files::write(&directory.join(name), text)?;
     }

@@ -288,7 +288,7 @@ fn no_verdict(workdir: &Workdir) {
     crash(workdir, APPENDS, READS, &["--initial", "nowhere"]).exits(254).says(&["no such directory"]);
     crash(workdir, APPENDS, "cat {data}/log | tr -d '\\0'; ls {data}/log >&2", &[])
         .exits(0)
-        .says(&["holds at 5 of 8 crash points", "at 5 of 8 crash points\n", "were not tested"])
+        .says(&["holds at 5 of 8 crash points", "at 5 of 8 crash points, as far", "were not tested"])
         .omits(&["every crash point", "100%"]);
     workdir.call("crash-init isolated").exits(255).says(&["cannot be started by hand"]);
 }

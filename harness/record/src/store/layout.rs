@@ -232,7 +232,8 @@ pub(super) fn is_users_directory(directory: &Path) -> bool {
 }
 
 fn is_entry_of_store(path: &Path) -> bool {
-    let has_own_name = ["latest", "findings.json", CAMPAIGNS, "try"].iter().any(|name| path.ends_with(name));
+    let has_own_name =
+        ["latest", "findings.json", CAMPAIGNS, "try", "maelstrom"].iter().any(|name| path.ends_with(name));
     has_own_name || is_own_output(path) || entries(path).iter().any(|run| is_named_after_time(run))
 }
 

@@ -14,7 +14,7 @@ use crate::cli::CliError;
 
 /// Creates `directory`, and keeps other tries out of it while the returned file is open.
 pub(super) fn lock(directory: &Path) -> Result<File, CliError> {
-    fs_err::create_dir_all(directory)?;
+    record::store::files::create_in_store(directory)?;
     let lock = fs_err::File::open(directory)?.into_file();
     match lock.try_lock() {
         Err(TryLockError::WouldBlock) => Err(CliError::arguments(format!(
