@@ -62,6 +62,11 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::long("the_postgres_client_is_correct_when_connections_break", || {
         survives_broken_connections(&with("pg_ctlcluster", &format!("nodes = 1\n{POSTGRES}")));
     }),
+    Test::long("the_postgres_client_runs_a_mix", || {
+        with("pg_ctlcluster", &format!("nodes = 1\n{POSTGRES}"))
+            .run("--world sim --seed 1 --system kv.toml --workload set+counter --time-limit 2s --rate 50")
+            .exits(0);
+    }),
     Test::long("the_http_client_is_correct_when_connections_break", || {
         survives_broken_connections(&list_server::built(&[]));
     }),

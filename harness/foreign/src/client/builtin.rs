@@ -253,6 +253,11 @@ impl BuiltinClient {
         while let Err(Outcome::Fail { error, .. } | Outcome::Info { error }) =
             self.perform(Operation::Connect, &nothing).await
         {
+            let is_mix = self.shared.config.mixed_objects.iter().next().is_some();
+            if error == NOT_OFFERED && is_mix {
+                // The client of PostgreSQL has no custom operations, but those of a mix are built in, and are tried next.
+                return Ok(());
+            }
             if error == NOT_OFFERED {
                 let protocol = self.shared.settings.protocol();
                 return Err(format!(
