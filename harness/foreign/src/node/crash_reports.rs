@@ -12,11 +12,11 @@ use crate::event::Event;
 use crate::printed::Printed;
 use crate::report::Source;
 
-/// So many lines after its first one may belong to a report, each up to this length.
+/// A report has at most 200 lines, each cut at 2,000 characters.
 const LINES_MAX: usize = 200;
 const LINE_CHARS_MAX: usize = 2_000;
 
-/// Of the different reports that a server prints at once, so many are logged.
+/// Of the different reports that a server prints at once, at most 20 are logged.
 const REPORTS_MAX: usize = 20;
 
 /// What runtimes, shells and the parents of workers print about a process that a signal has ended.
@@ -281,7 +281,7 @@ mod tests {
 
     use super::*;
 
-    /// The last form of each report, if so many lines are read at a time.
+    /// The last form of each report, if `batch` lines are read at a time.
     fn reports(output: &str, batch: usize) -> Vec<(CrashKind, String)> {
         let lines = Vec::from_iter(output.lines().map(str::to_owned));
         let mut reader = CrashReports::new(Source::Stderr);

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-/// So many reads count, and so many writes.
+/// The first 15 reads count, and the first 15 writes.
 const SAMPLES_MAX: usize = 15;
 
 /// Whether an operation changes anything.

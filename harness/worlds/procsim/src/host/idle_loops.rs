@@ -31,7 +31,7 @@ const PROGRESS_POINTS: u32 = 32;
 const ENDS_OF_STREAM_MAX: u32 = 256;
 const END_OF_STREAM_PAUSE: Duration = Duration::from_millis(20);
 
-/// A thread whose reads of the clock have taken so long since it last waited does not just time a short computation.
+/// A thread whose reads of the clock have taken 1 ms since it last waited is in a loop, and is not timing a short computation.
 const CLOCK_LOOP_TIME_MIN: Duration = Duration::from_millis(1);
 
 const FULL_SPEED_ONE_IN: u32 = 16;

@@ -23,7 +23,7 @@ const IDLE_ROUND_COST: Duration = Duration::from_micros(20);
 pub struct FullSpeed {
     /// The virtual time at which it begins. Until then, the simulation is the same as one without it.
     pub from: Duration,
-    /// The shortcuts return for a host or a link that stays busy for so long.
+    /// How long a host or a link may stay busy before the shortcuts return for it.
     pub allowance: Duration,
 }
 

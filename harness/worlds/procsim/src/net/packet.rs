@@ -58,7 +58,7 @@ pub(crate) enum Segment {
     /// The connection is established.
     SynAck,
     Data(Vec<u8>),
-    /// The receiver has made room for so many more bytes. Zero says that its buffer is full.
+    /// The number of bytes for which the receiver has made room. Zero says that its buffer is full.
     Window(usize),
     Fin,
 }

@@ -81,7 +81,7 @@ impl StarvationMonitor {
 }
 
 impl Usage {
-    /// The CPU time of other programs, if the CPUs had this `capacity` and were `idle` for so long. The harness forwards the packets of
+    /// The CPU time of other programs, out of the CPUs' `capacity`, of which `idle` went unused. The harness forwards the packets of
     /// the nodes, so its time counts as theirs, up to as much as they have used themselves.
     fn time_of_others(&self, capacity: Duration, idle: Duration) -> Duration {
         capacity.saturating_sub(idle + self.by_nodes + self.by_harness.min(self.by_nodes))

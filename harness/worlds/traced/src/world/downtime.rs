@@ -8,7 +8,7 @@ use std::time::Duration;
 use histories::{Completion, Invocation, Outcome, Process};
 use procsim::Availability;
 
-/// The system is down if no read, or no write, has succeeded for so long.
+/// The system is down if no read, or no write, has succeeded for 2 s.
 const DOWN_AFTER: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Default)]

@@ -23,7 +23,7 @@ const REPETITION: Duration = Duration::from_millis(1);
 const ATTEMPT: Duration = Duration::from_micros(200);
 const PROGRESS: Duration = Duration::from_millis(2);
 
-/// A pause subtracts its length so many times.
+/// A pause subtracts ten times its length from the score.
 const PAUSE_FACTOR: u32 = 10;
 
 /// A message that is sent this soon after another has arrived follows it without a pause.
