@@ -216,6 +216,10 @@ impl Exits {
         let has_reason = !shortages.is_empty()
             || reason_to_retry(node, t, &report.error, circumstances, outages).is_some();
         if is_thread && has_reason && self.may_still_exit(node, t, circumstances) {
+            let warning = format!(
+                "{node} logged a panic, and the run ended before it could exit, for which it had a reason: {text}"
+            );
+            judgement.warnings.entry(report.detail()).or_insert(warning);
             return;
         }
         let sentence = format!("{node} logged an alarm: {text}");

@@ -5,8 +5,9 @@
 
 use std::ops::Range;
 
+use nemesis_policy::Effect;
 use nemesis_policy::fault::FaultFamily;
-use record::fault::CLIENTS;
+use record::fault::{CLIENTS, FaultRecord};
 use record::text::duration::nanos;
 use replication::NodeId;
 
@@ -53,7 +54,7 @@ enum Scope {
     Callers,
     /// Also the node itself, whose connections and leases may have expired.
     CallersAndNode,
-    /// A partition also cuts off the nodes that it does not name.
+    /// A partition such as a ring also separates nodes that it does not name.
     Everybody,
 }
 
@@ -64,7 +65,7 @@ impl<'a> Outages<'a> {
         };
         let mut all = Vec::new();
         for fault in circumstances.faults.iter().filter(|fault| fault.skipped.is_none()) {
-            let scope = if fault.belongs_to(FaultFamily::Partition) {
+            let scope = if fault.belongs_to(FaultFamily::Partition) && !cuts_only_its_nodes(fault) {
                 Scope::Everybody
             } else if fault.is_kill() {
                 Scope::Callers
@@ -106,6 +107,18 @@ impl<'a> Outages<'a> {
             }
         })
     }
+}
+
+/// Whether each link that a `partition` has cut ends at one of the nodes that it names.
+fn cuts_only_its_nodes(partition: &FaultRecord) -> bool {
+    partition.impact.as_ref().is_some_and(|impact| match impact.effect {
+        Effect::CutOff(_) | Effect::Isolated | Effect::Deaf(_) | Effect::Unheard(_) => true,
+        Effect::Split { .. }
+        | Effect::Ring(_)
+        | Effect::Bridge { .. }
+        | Effect::Link { .. }
+        | Effect::Clock(_) => false,
+    })
 }
 
 /// Whether `service` may call `other`.

@@ -1,3 +1,5 @@
+use nemesis_policy::{Effect, Impact};
+
 use super::*;
 use crate::crash::LastOutput;
 
@@ -148,6 +150,17 @@ fn a_service_may_exit_only_while_one_that_it_needs_is_down() {
 }
 
 #[test]
+fn a_partition_excuses_only_the_nodes_that_it_may_have_cut_off() {
+    let is_bug = |isolated, effect| {
+        let mut run = Run::new("before-load").with_fault("partition", "isolate", isolated);
+        run.faults[0].impact = Some(Impact { why: String::new(), effect });
+        run.exit("app1", 2, 1, Sequel::Restarted).has_bug()
+    };
+    assert_eq!(["app1", "db1", "app2"].map(|node| is_bug(node, Effect::Isolated)), [false, false, true]);
+    assert!(!is_bug("app2", Effect::Ring(Vec::new())));
+}
+
+#[test]
 fn a_dead_connection_may_be_noticed_late() {
     let output = LastOutput { last_words: Some("Connection reset".to_owned()), ..LastOutput::default() };
     let exit = Event::Exited(Exit { code: 1, sequel: Sequel::Restarted, output });
@@ -162,7 +175,8 @@ fn the_panic_of_a_thread_counts_unless_the_program_exits_for_a_reason() {
     assert!(panicked().has_bug());
     assert!(!panicked().exit("app1", 2, 101, Sequel::Ended).has_bug());
     assert!(panicked().exit("app1", 4, 0, Sequel::Stopped).has_bug());
-    assert!(!Run { known_until_s: 2, ..panicked() }.has_bug());
+    let at_the_end = Run { known_until_s: 2, ..panicked() };
+    assert!(!at_the_end.has_bug() && at_the_end.judge().warnings.len() == 1);
     assert!(Run { known_until_s: 4, ..panicked().log("app1", 3, Event::Started) }.has_bug());
     assert!(!Run::new("never").report(CrashKind::ThreadPanic, "BrokenPipeError").has_bug());
 }
