@@ -62,7 +62,7 @@ pub(crate) fn open(
     diagnosis: Option<Diagnosis>,
 ) {
     let id = buckets.iter().map(|bucket| bucket.id + 1).max().unwrap_or(0);
-    buckets.push(Bucket { id, identity, group, diagnosis });
+    buckets.push(Bucket { id, identity, group, diagnosis, provisional: None });
 }
 
 /// Lets the bucket `id`, which has just been diagnosed, take the waiting buckets that it explains. Returns their

@@ -139,6 +139,7 @@ pub(crate) fn register(
 
 fn note(plan: &Plan, shard: &Shard, catalog: &mut Catalog) -> Vec<Option<Entry>> {
     let EarlierFindings { committed, excused, open, kept, of_other_manifests } = &plan.findings;
+    catalog.forget_provisional(plan.began());
     for (file, finding) in committed.iter().filter(|(file, _)| !of_other_manifests.contains(*file)) {
         if let Some(retested) = shard.retested_cases.get(file) {
             catalog.note_retest(finding, retested, &observation(plan, finding));
@@ -160,6 +161,11 @@ fn note(plan: &Plan, shard: &Shard, catalog: &mut Catalog) -> Vec<Option<Entry>>
         localize(&mut diagnosis.finding);
         let observation = observation(plan, &diagnosis.finding);
         entries[index] = Some(catalog.note_failure(&diagnosis, &earlier, excused, &observation).clone());
+    }
+    let undiagnosed = shard.buckets.iter().filter(|bucket| bucket.diagnosis.is_none());
+    for mut provisional in undiagnosed.filter_map(|bucket| bucket.provisional.clone()) {
+        localize(&mut provisional.finding);
+        catalog.note_provisionally(&provisional, &earlier, &observation(plan, &provisional.finding));
     }
     entries
 }

@@ -8,6 +8,7 @@ mod cells;
 mod checks;
 mod failures;
 mod open_findings;
+mod provisional;
 pub(crate) mod series;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,11 +25,13 @@ use record::aggregate::shard::{Group, Shard};
 use record::store::tidy::remove_run;
 use record::store::{RunDirectory, Store};
 use tempfile::TempDir;
+use trials::Registry;
 
 use self::cells::Cells;
 use self::checks::Checks;
 use self::failures::{Failures, LastFailures};
 use self::open_findings::OpenFindings;
+use self::provisional::Provisional;
 use crate::buckets;
 use crate::directory::{CampaignDirectory, Lock};
 use crate::event::{Event, Reporter};
@@ -64,6 +67,8 @@ pub(crate) struct Work<'a> {
     /// Directories of runs that are deleted unless the shard's file still names them.
     unneeded: Vec<PathBuf>,
     failures: Failures,
+    /// `None` for a series, which has no findings.
+    provisional: Option<Provisional<'a>>,
     /// The time of the machine's clock at which nothing would have been done yet.
     began: Duration,
     /// The CPU time of all jobs so far.
@@ -81,6 +86,7 @@ pub fn execute(
     plan: &Plan,
     number: u64,
     workers: usize,
+    registry: &Registry,
     reporter: &mut dyn Reporter,
 ) -> io::Result<bool> {
     let interrupted = interrupt::flag()?;
@@ -95,7 +101,11 @@ pub fn execute(
     if shard.finished {
         return Ok(true);
     }
-    let mut work = Work { stored: Some((directory, lock)), ..Work::new(plan, number, shard, reporter) };
+    let mut work = Work {
+        stored: Some((directory, lock)),
+        provisional: Some(Provisional::new(registry)),
+        ..Work::new(plan, number, shard, reporter)
+    };
     work.shard.finished = work.all_phases(directory, workers, &interrupted)?;
     work.write()?;
     Store::at(directory.runs(number)).repair_latest()?;
@@ -114,6 +124,7 @@ impl<'a> Work<'a> {
             shard,
             unneeded: Vec::new(),
             failures: Failures::default(),
+            provisional: None,
             written: Duration::ZERO,
             renewed: Duration::ZERO,
             reporter,
@@ -257,6 +268,7 @@ impl<'a> Work<'a> {
     }
 
     fn write(&mut self) -> io::Result<()> {
+        self.register_new_failures()?;
         self.shard.seconds = self.spent().as_secs_f64();
         self.shard.other_work.cpu_s = (self.cpu_s - self.shard.sum().cpu_s).max(0.0);
         if let Some((directory, _)) = &self.stored {
@@ -273,6 +285,7 @@ impl<'a> Work<'a> {
     }
 
     pub(crate) fn tick(&mut self) -> io::Result<()> {
+        self.register_new_failures()?;
         self.shard.seconds = self.spent().as_secs_f64();
         if self.shard.runs() != 0 && self.written + SAVE_INTERVAL <= machine_time() {
             self.write()?;

@@ -209,16 +209,22 @@ impl WorkArgs {
                 |error| CliError::arguments(format!("this machine cannot run {}: {error}", cell.name()));
             cell.settings.template(registry).map_err(missing)?;
         }
-        let is_finished = self.how.work(&directory, &plan, self.shard)?;
+        let is_finished = self.how.work(&directory, &plan, self.shard, registry)?;
         Ok(if is_finished { VALID } else { UNKNOWN })
     }
 }
 
 impl WorkOptions {
     /// Works on a shard. Returns whether it is finished.
-    fn work(&self, directory: &CampaignDirectory, plan: &Plan, shard: u64) -> Result<bool, CliError> {
+    fn work(
+        &self,
+        directory: &CampaignDirectory,
+        plan: &Plan,
+        shard: u64,
+        registry: &Registry,
+    ) -> Result<bool, CliError> {
         let workers = self.jobs.map_or_else(processors, Count::size);
         let display = ProgressDisplay::with_lines(self.progress, Duration::ZERO, LINE_INTERVAL);
-        Ok(work::execute(directory, plan, shard, workers, &mut Console::new(display, Form::Text))?)
+        Ok(work::execute(directory, plan, shard, workers, registry, &mut Console::new(display, Form::Text))?)
     }
 }

@@ -146,14 +146,15 @@ fn real() {
     };
     describe("ALARM corrupt page");
     workdir.run("-s kv.toml --nemesis none -c 1 -r 5 --time-limit 500ms").exits(1);
-    workdir.call("keep").exits(0).says(&["needs     no fault"]);
+    workdir.call("keep --output regressions/bug.toml").exits(0).says(&["needs     no fault"]);
     workdir.call("retest").exits(1).says(&["NOT FIXED"]);
     describe("ALARM disk full");
-    workdir.call("retest --attempts 1").exits(1).says(&["ANOTHER FAILURE", "disk full"]);
-    workdir.call("retest --attempts 1 --bisect").exits(125);
+    let other = workdir.call("retest --attempts 1").exits(1);
+    other.says(&["ANOTHER FAILURE", "disk full", "tribunal findings alarm-"]);
+    workdir.call("retest regressions/bug.toml --attempts 1 --bisect").exits(125);
     describe("ready");
-    workdir.call("retest --attempts 1").exits(2).says(&["attempts must pass"]);
-    workdir.call("retest").exits(0).says(&["FIXED"]);
+    workdir.call("retest regressions/bug.toml --attempts 1").exits(2).says(&["attempts must pass"]);
+    assert_eq!(workdir.call("retest").exits(0).printed.matches("FIXED").count(), 2);
 }
 
 /// The program is outside the directory of the manifest.

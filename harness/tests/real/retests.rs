@@ -1,9 +1,11 @@
 //! Changes that look like a fix and are none, and failures that look like a known one. The servers are scripts.
 
+use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use super::program::{Ended, Workdir};
 use super::runner::Test;
+use super::wait::{LIMIT, await_that};
 
 pub(crate) const TESTS: &[Test] = &[
     Test::long("a_limit_that_was_only_raised_is_not_fixed", raised_limit),
@@ -12,6 +14,7 @@ pub(crate) const TESTS: &[Test] = &[
     Test::long("a_retest_follows_what_the_manifest_promises_today", changed_promise),
     Test::long("a_retest_keeps_the_rate_that_it_has_measured_on_the_old_build", kept_rate),
     Test::long("another_failure_ends_a_retest_before_the_old_build_is_measured", early_other_failure),
+    Test::long("a_failure_is_a_finding_from_the_moment_at_which_it_is_announced", announced_failure),
     Test::long("a_retest_without_time_says_that_the_time_ran_out", out_of_time),
     Test::long("an_exit_with_a_random_name_is_one_finding", random_name),
     Test::long("a_base_that_does_not_start_is_not_compared", base_without_start),
@@ -80,6 +83,22 @@ fn early_other_failure() {
     let workdir = with_short_measurement(1, 2);
     describe(&workdir, "kv.toml", "[ -e started ] && exit 3; touch started", "");
     workdir.call("retest").exits(1).says(&["ANOTHER FAILURE", "1 of 2 attempts before, and in 0 of 6 now"]);
+    workdir.call("findings").exits(0).says(&["alarm-", "departed-"]);
+}
+
+/// The search is killed, so it has no chance to write anything after its announcement.
+fn announced_failure() {
+    let workdir = Workdir::new();
+    describe(&workdir, "kv.toml", SECOND_START_FAILS, "");
+    let mut search = workdir.start("search", "kv.toml --nemesis kill --jobs 1 --seed 1 --budget 1h");
+    assert!(await_that(LIMIT, || search.errors().contains("found kv/alarm") || search.is_over()));
+    search.signal(Signal::KILL);
+    search.end();
+    workdir.call("tidy --to 0B");
+    let findings = workdir.call("findings --json").exits(0).json();
+    let [entry] = &findings.as_array().expect("it is a list")[..] else { panic!("{findings}") };
+    let name = entry["finding"]["name"].as_str().expect("it has a name");
+    workdir.call(&format!("replay {name}")).exits(1).says(&["ALARM corrupt"]);
 }
 
 fn out_of_time() {

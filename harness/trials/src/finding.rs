@@ -21,7 +21,7 @@ mod subject;
 mod variations;
 
 pub use checkout::current_manifest;
-pub use diagnosis::{Diagnosed, Request, diagnose};
+pub use diagnosis::{Diagnosed, Request, describe, diagnose};
 pub use experiments::Resources;
 pub use file::{localize, read, to_toml, write};
 pub use probes::Moments;

@@ -609,7 +609,13 @@ mod tests {
         let evidence = Evidence { reason: "It broke: in the smallest run".to_owned(), ..Evidence::default() };
         group.shrunk = Some(serde_json::from_str(r#"{"record": "smallest", "size": ""}"#).unwrap());
         let diagnosis = Diagnosis { finding: finding.clone(), evidence, run: "smallest".into() };
-        let bucket = Bucket { id: 0, identity: finding.symptom.clone(), group, diagnosis: Some(diagnosis) };
+        let bucket = Bucket {
+            id: 0,
+            identity: finding.symptom.clone(),
+            group,
+            diagnosis: Some(diagnosis),
+            provisional: None,
+        };
         Failure::of_finding(&Entry::of_kept(finding), vec![&bucket], &plan)
     }
 

@@ -278,6 +278,7 @@ impl Work<'_> {
     ) -> io::Result<()> {
         let bucket = self.bucket(id);
         bucket.diagnosis = Some(diagnosis);
+        bucket.provisional = None;
         bucket.group.shrunk.clone_from(&shrunk);
         bucket.group.shrunk_details.extend(bucket.identity.detail.clone().zip(shrunk));
         let cell = bucket.group.first().cell;
@@ -392,6 +393,11 @@ fn has_rival_faults(faults: &Needs) -> bool {
         .any(|fault| faults.iter().any(|other| fault.family() == other.family() && !fault.is_like(other)))
 }
 
+/// The value of `--workload` that gives that of `cell` in the user's checkout, if there is one.
+pub(super) fn workload_of(cell: &Cell) -> Option<String> {
+    Some(cell.settings.workload.clone()).filter(|workload| !is_copy_of_workload(workload))
+}
+
 /// `None` if the run of `bucket` has not been kept yet.
 fn diagnose_options(
     bucket: &Bucket,
@@ -410,7 +416,7 @@ fn diagnose_options(
     Some(DiagnoseOptions {
         run: failure.record.clone()?,
         symptom: bucket.identity.clone(),
-        workload: Some(cell.settings.workload.clone()).filter(|workload| !is_copy_of_workload(workload)),
+        workload: workload_of(cell),
         seeks_second_cause: !cell.is_of_search || has_rival_faults(&failure.faults),
         cpus,
         nemeses: failure.nemeses.clone(),

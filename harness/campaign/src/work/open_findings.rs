@@ -61,6 +61,7 @@ impl<'b> Scheduler<'b> for OpenFindings<'_, 'b> {
                         reason: Some(reason),
                         run: None,
                         measured: None,
+                        other_failure: None,
                     },
                     None,
                 )

@@ -80,6 +80,9 @@ pub struct Bucket {
     pub identity: Identity,
     pub group: Group,
     pub diagnosis: Option<Diagnosis>,
+    /// What its first run shows without any experiment. The ledger has that until there is a diagnosis.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub provisional: Option<Diagnosis>,
 }
 
 /// Ties a shard to its plan, and so to the build that may work on that.

@@ -24,6 +24,9 @@ pub struct Entry {
     pub run: Option<PathBuf>,
     pub evidence: Evidence,
     pub finding: Finding,
+    /// When the campaign began that has found the failure, if that has not diagnosed it. A diagnosis may give it another name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub provisional_since_ms: Option<i64>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -79,7 +82,9 @@ impl Catalog {
             run: None,
             evidence: evidence.clone(),
             finding: named.clone(),
+            provisional_since_ms: None,
         });
+        entry.provisional_since_ms = None;
         if began_ms < entry.tested_ms {
             return entry;
         }
@@ -103,6 +108,43 @@ impl Catalog {
         }
         entry.tested_ms = began_ms;
         entry
+    }
+
+    /// Notes a failure that still awaits its diagnosis, unless it may be of an open finding.
+    pub fn note_provisionally(
+        &mut self,
+        diagnosis: &Diagnosis,
+        committed: &[Finding],
+        observation: &Observation,
+    ) {
+        let Diagnosis { finding, evidence, run } = diagnosis;
+        let is_listed =
+            |entry: &Entry| entry.is_open() && Relation::between(&entry.finding, finding).may_be_same();
+        if self.entries().any(is_listed) {
+            return;
+        }
+        let is_taken =
+            |name: &String| self.0.contains_key(name) || committed.iter().any(|other| other.name == *name);
+        let mut names = (0..).map(|attempt| proposed_name(finding, attempt));
+        let name = names.find(|name| !is_taken(name)).expect("proposals never end");
+        let began_ms = observation.began.as_millisecond();
+        let entry = Entry {
+            state: State::New,
+            since: observation.label(),
+            tested_ms: began_ms,
+            run: Some(run.clone()),
+            evidence: evidence.clone(),
+            finding: Finding { name: name.clone(), ..finding.clone() },
+            provisional_since_ms: Some(began_ms),
+        };
+        self.0.insert(name, entry);
+    }
+
+    /// Removes what the campaign that `began` then has noted provisionally, so that its diagnoses can take the place.
+    pub fn forget_provisional(&mut self, began: Timestamp) {
+        self.0.retain(|_, entry| {
+            !entry.is_open() || entry.provisional_since_ms != Some(began.as_millisecond())
+        });
     }
 
     /// Adds the `diagnosis` of a recorded run, and returns its name. Such a run does not change the state of a
@@ -140,8 +182,14 @@ impl Catalog {
         }
     }
 
-    /// Notes the result of a retest of `finding`. Its failing run may be on another machine.
-    pub fn note_retest(&mut self, finding: &Finding, retested: &Retested, observation: &Observation) {
+    /// Notes the result of a retest of `finding`. Its failing run may be on another machine. Returns the name of another failure that has
+    /// ended the retest.
+    pub fn note_retest(
+        &mut self,
+        finding: &Finding,
+        retested: &Retested,
+        observation: &Observation,
+    ) -> Option<String> {
         if retested.verdict == RetestVerdict::Fixed && self.entry_for(finding).is_some() {
             self.note_fix(&finding.name, observation);
         }
@@ -158,6 +206,8 @@ impl Catalog {
         if let Some(measured) = &retested.measured {
             self.note_measurement(finding, measured);
         }
+        let other = retested.other_failure.as_ref()?;
+        Some(self.note_failure(other, std::slice::from_ref(finding), &[], observation).finding.name.clone())
     }
 
     /// Keeps what a retest has `measured`, so that the next retest of `finding` need not do that again.
@@ -214,7 +264,15 @@ impl Entry {
     /// What is known of a committed `finding` that has not failed in this store.
     pub fn of_kept(finding: Finding) -> Self {
         let evidence = Evidence { reason: finding.headline.clone(), ..Evidence::default() };
-        Self { state: State::Kept, since: String::new(), tested_ms: 0, run: None, evidence, finding }
+        Self {
+            state: State::Kept,
+            since: String::new(),
+            tested_ms: 0,
+            run: None,
+            evidence,
+            finding,
+            provisional_since_ms: None,
+        }
     }
 
     pub fn is_open(&self) -> bool {

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-use super::Finding;
+use super::{Diagnosis, Finding};
 use crate::counted;
 use crate::exit_code::{INVALID, UNKNOWN, VALID};
 
@@ -40,6 +40,9 @@ pub struct Retested {
     /// The finding with the rate that this retest has measured on the build with the bug.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub measured: Option<Box<Finding>>,
+    /// What the failing run shows, if that is not the bug that was retested.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub other_failure: Option<Box<Diagnosis>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -135,6 +138,7 @@ mod tests {
             reason: None,
             run: None,
             measured: None,
+            other_failure: None,
         };
         assert_eq!(
             retested.to_string(),

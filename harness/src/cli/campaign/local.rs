@@ -39,7 +39,7 @@ impl LocalCampaign {
         }
         let (directory, plan) = self.unfinished(&goals)?.map_or_else(|| self.begin(goals, registry), Ok)?;
         let directory = directory.with_ledger(Ledger::of(&self.store));
-        let is_finished = self.how.work(&directory, &plan, 0)?;
+        let is_finished = self.how.work(&directory, &plan, 0, registry)?;
         let summary = output.conclude(&directory)?;
         // The other commands look for `latest` in the directory above the default one.
         if let Some(run) = summary.first_run()

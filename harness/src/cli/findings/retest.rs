@@ -190,17 +190,22 @@ impl RetestArgs {
                 registry,
             };
             let retested = with_progress(retest, &others)?;
+            let mut other_failure = None;
             // Another build says nothing about the state in this checkout.
             if let Some(finding) = subject.finding()
                 && !self.bisect
                 && self.system.is_none()
             {
-                Ledger::of(&self.store).update(|catalog| {
+                other_failure = Ledger::of(&self.store).update(|catalog| {
                     catalog.note_retest(finding, &retested, &observation(&subject.case.test))
                 })?;
             }
             if !self.json.is_given() {
                 print(&in_words(&name, &retested))?;
+                if let Some(other) = other_failure {
+                    let store = Ledger::of(&self.store).store_option();
+                    print(&format!("  finding   tribunal findings {}{store}\n", shell(&other)))?;
+                }
             }
             reports.push(Report { name, retested });
         }

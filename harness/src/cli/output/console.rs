@@ -59,6 +59,10 @@ impl Console {
         for bucket in
             shard.buckets.iter().filter(|bucket| bucket.group.is_invalid() && !bucket.group.failure.is_known)
         {
+            // The ledger has a failure as soon as its run is stored, which a built-in system has to repeat for that.
+            if bucket.group.failure.record.is_none() && bucket.group.failure.digest.is_some() {
+                continue;
+            }
             if self.printed.insert(bucket.identity.clone()) {
                 let line = fitted(&progress::found(bucket, shard), io::stderr());
                 self.display.beside(|| io::stderr().write_all(line.as_bytes()))?;

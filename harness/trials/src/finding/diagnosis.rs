@@ -108,9 +108,7 @@ struct Investigation<'a> {
 }
 
 pub fn diagnose(request: Request<'_>, resources: &Resources, registry: &Registry) -> io::Result<Diagnosed> {
-    let results = Results::read(&request.run.results())?;
-    let original =
-        Attempt { case: Case::load(request.run, registry)?, results, directory: Some(request.run.clone()) };
+    let original = stored_attempt(request.run, registry)?;
     let mut investigation = Investigation::of(&original, request.symptom, resources)?;
     investigation.within(RANDOM_WORDS_SHARE, Investigation::find_random_words)?;
     let relative = investigation
@@ -161,6 +159,25 @@ pub fn diagnose(request: Request<'_>, resources: &Resources, registry: &Registry
         same_faults_as: relative.map(|other| other.symptom.signature.clone()),
         second_cause,
     })
+}
+
+/// What the run shows by itself, without any experiment.
+pub fn describe(request: Request<'_>, resources: &Resources, registry: &Registry) -> io::Result<Diagnosis> {
+    describe_attempt(&stored_attempt(request.run, registry)?, request.symptom, request.workload, resources)
+}
+
+pub(super) fn describe_attempt(
+    run: &Attempt,
+    symptom: &Identity,
+    workload: Option<&str>,
+    resources: &Resources,
+) -> io::Result<Diagnosis> {
+    Investigation::of(run, symptom, resources)?.conclude(workload)
+}
+
+fn stored_attempt(run: &RunDirectory, registry: &Registry) -> io::Result<Attempt> {
+    let results = Results::read(&run.results())?;
+    Ok(Attempt { case: Case::load(run, registry)?, results, directory: Some(run.clone()) })
 }
 
 /// The anomalies by which the shrinker recognises `symptom`. If an oracle has found the cause, those are the ones that clients saw.

@@ -42,7 +42,7 @@ pub struct Resources {
 pub(super) struct Experiments<'a> {
     pub(super) jobs: Jobs,
     pub(super) scratch: Scratch,
-    resources: &'a Resources,
+    pub(super) resources: &'a Resources,
     /// By the machine's clock.
     pub(super) until: Duration,
     /// `None` stands for any failure.

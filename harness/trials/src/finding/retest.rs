@@ -17,7 +17,9 @@ use record::aggregate::identity::{Identity, IdentitySet};
 use record::aggregate::outcome::Outcome;
 use record::aggregate::symptoms::Symptoms;
 use record::counted;
-use record::finding::{Description, FaultClass, Finding, Need, Rate, Relation, RetestVerdict, Retested};
+use record::finding::{
+    Description, Diagnosis, FaultClass, Finding, Need, Rate, Relation, RetestVerdict, Retested,
+};
 use record::results::{Cause, Results, VerdictKind};
 use record::store::{RunDirectory, files};
 
@@ -28,9 +30,9 @@ use engine::judge::analyzed_run::rewrite_page;
 use engine::{Case, Test};
 
 use super::diagnosis::necessity::without_need;
-use super::diagnosis::{Request, diagnose, failure_with};
+use super::diagnosis::{Request, describe_attempt, diagnose, failure_with};
 use super::experiments::{Attempt, Experiments, Resources};
-use super::file::stored_test;
+use super::file::{localize, stored_test};
 use super::probes::{Moments, change_of, probes_of};
 use super::promise::Promise;
 use super::sample::{Sample, Seen};
@@ -358,6 +360,7 @@ impl Plan {
                 .as_ref()
                 .and_then(|measurement| measurement.finding.clone())
                 .map(Box::new),
+            other_failure: None,
         };
         if let Probed::OtherFailure(sentence) = probes {
             retested.reason = Some(sentence.clone());
@@ -383,7 +386,22 @@ impl Plan {
             Probed::NoFailure | Probed::OtherFailure(_) | Probed::OutOfTime => failure.reason,
         });
         retested.run = Some(run.folder.path().to_owned());
+        if !is_same_bug {
+            let stored =
+                Attempt { case: attempt.case.clone(), results: run.results, directory: Some(run.folder) };
+            retested.other_failure =
+                self.describe_other_failure(&stored, experiments.resources)?.map(Box::new);
+        }
         Ok(retested)
+    }
+
+    fn describe_other_failure(&self, run: &Attempt, resources: &Resources) -> io::Result<Option<Diagnosis>> {
+        let is_new = |identity: &Identity| self.symptom.as_ref().is_none_or(|own| !own.matches(identity));
+        let new = Symptoms::of(&run.results).iter().map(|symptom| symptom.identity.clone()).find(is_new);
+        let Some(symptom) = new.or_else(|| first_symptom(&run.results)) else { return Ok(None) };
+        let mut diagnosis = describe_attempt(run, &symptom, None, resources)?;
+        localize(&mut diagnosis.finding);
+        Ok(Some(diagnosis))
     }
 
     /// Why attempts without any failure do not show that the bug is gone. `None` if they do.
