@@ -185,7 +185,7 @@ fn server_command() -> NodeCommand {
     NodeCommand {
         program: "/proc/self/exe".into(),
         args: vec!["server".into()],
-        env: Vec::new(),
+        env: nemesis::programs::Variables::default(),
         files: Files::Shared,
         directory: "/".into(),
         stdout: concat!(env!("CARGO_TARGET_TMPDIR"), "/lab.log").into(),

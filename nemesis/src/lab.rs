@@ -55,6 +55,7 @@ use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 use replication::NodeId;
 
+mod confinement;
 mod doctor;
 mod error;
 mod idle_cpus;
@@ -62,6 +63,10 @@ mod network;
 mod node;
 mod sandbox;
 
+pub use confinement::command::confined_shell;
+pub use confinement::confine_thread;
+pub use confinement::hidden::{is_hidden, with_hidden};
+pub use confinement::landlock::check_landlock;
 pub use disks::Evidence;
 pub use doctor::feature::{Feature, FeatureUse};
 pub use doctor::missing::MissingFeature;

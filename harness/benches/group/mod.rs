@@ -87,7 +87,7 @@ impl Group {
         let command = NodeCommand {
             program: env!("CARGO_BIN_EXE_tribunal").into(),
             args,
-            env: vec![("RUST_LOG".into(), "error".into())],
+            env: nemesis::programs::Variables([("RUST_LOG".into(), "error".into())].into()),
             files: Files::Shared,
             stdout: home.join("stdout.log"),
             stderr: home.join("stderr.log"),

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 
 use crate::os::{await_readable, set_nonblocking, unnamed_file};
-use crate::shell::{end, shell};
+use crate::shell::{Reach, end, sandboxed_shell};
 
 /// How long a program may take for an answer.
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(10);
@@ -40,6 +40,10 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Time between two checks whether a program has judged a history.
 const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(2);
 
+/// The program's own error is on the terminal, and names the path or the variable.
+const SANDBOX_ADVICE: &str =
+    "it can write only to /tmp, and needs its files in `include` (tribunal help sandbox)";
+
 /// A program that answers each line with a line.
 #[derive(Debug)]
 pub struct LineProtocol {
@@ -63,7 +67,7 @@ pub enum GeneratorError {
     Timeout(Duration),
     #[error("the program that draws operations was interrupted")]
     Interrupted,
-    #[error("the program that draws operations has ended")]
+    #[error("the program that draws operations has ended; {SANDBOX_ADVICE}")]
     Ended,
     #[error("the program that draws operations {0}")]
     Io(#[from] io::Error),
@@ -78,7 +82,7 @@ pub enum JudgeError {
     OverLimit(String),
     #[error("`{0}` was killed before it had judged the history")]
     Interrupted(String),
-    #[error("`{0}` failed: {1}")]
+    #[error("`{0}` failed: {1}; {SANDBOX_ADVICE}")]
     Failed(String, ExitStatus),
     #[error("`{0}` printed something other than text")]
     NotText(String),
@@ -87,7 +91,8 @@ pub enum JudgeError {
 impl LineProtocol {
     /// Starts `command` in a shell.
     pub fn start(command: &str, directory: &Path) -> io::Result<Self> {
-        let mut child = shell(command, directory).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
+        let mut shell = sandboxed_shell(command, directory, Reach::default());
+        let mut child = shell.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
         let requests = child.stdin.take().expect("its standard input is a pipe");
         let answers = child.stdout.take().expect("its standard output is a pipe");
         set_nonblocking(requests.as_fd())?;
@@ -182,7 +187,8 @@ pub fn stdout_of(
     given.write_all(input).and_then(|()| given.rewind()).map_err(failed)?;
     let mut printed = unnamed_file().map_err(failed)?;
     let output = printed.try_clone().map_err(failed)?;
-    let mut child = shell(command, directory).stdin(given).stdout(output).spawn().map_err(failed)?;
+    let mut shell = sandboxed_shell(command, directory, Reach::default());
+    let mut child = shell.stdin(given).stdout(output).spawn().map_err(failed)?;
     let give_up = Instant::now() + JUDGE_TIME_MAX;
     let status = loop {
         let exit = child.try_wait().map_err(failed)?;

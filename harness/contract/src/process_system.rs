@@ -29,6 +29,21 @@ pub struct Contents {
     /// The names of the variables whose values it has.
     pub variables: BTreeSet<String>,
     pub files: BTreeSet<PathBuf>,
+    /// The names of the secrets and the variables whose values it lacks.
+    pub needed_variables: BTreeSet<String>,
+    /// Those of its secrets for which this machine has no value either.
+    pub made_up_secrets: BTreeSet<String>,
+}
+
+/// What a saved copy of a system has in the place of its secrets.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SecretsAs {
+    /// While its programs run.
+    Values,
+    /// With the path of the original manifest, from which this machine can get the values.
+    Names,
+    /// For another machine.
+    NamesOnly,
 }
 
 /// How the nodes of a system are started, how clients reach them, and how their event logs are read.
@@ -83,6 +98,22 @@ pub trait ProcessSystem: System {
 
     fn contents(&self) -> Contents {
         Contents::default()
+    }
+
+    /// Changes the `form` of the secrets in the copy of the system that was saved to `directory`.
+    fn write_secrets(&self, _directory: &Path, _form: SecretsAs) -> io::Result<()> {
+        Ok(())
+    }
+
+    /// The names of the caller's variables that all its programs get.
+    fn passed_variables(&self) -> &[String] {
+        &[]
+    }
+
+    /// What the sandbox has withheld from programs that then `printed` these lines, each with the key that allows it. `run` is the
+    /// directory of their run.
+    fn sandbox_obstacles(&self, _printed: &str, _run: &Path) -> Vec<String> {
+        Vec::new()
     }
 
     /// Puts its images into the copy of the system that was saved to `directory`.

@@ -19,6 +19,7 @@ mod node_addresses;
 mod pauses;
 mod pool;
 mod program;
+mod sandbox;
 mod slow_answers;
 mod warm_up;
 

@@ -31,6 +31,7 @@ use contract::user_file::ManifestError;
 use record::text::quoting::shell as quoted;
 
 use self::draft::{Draft, Origin};
+pub(crate) use self::env_file::variables_in;
 use self::extension::{Extension, Named};
 use self::project::Project;
 use crate::Manifest;
@@ -44,6 +45,8 @@ pub(crate) struct Converted {
     /// What was assumed, or is done otherwise than a user may expect.
     pub(crate) notes: Vec<String>,
     pub(crate) builds: Builds,
+    /// The names and the values of the variables that it may have got from outside the Compose file.
+    pub(crate) private_variables: Vec<(String, String)>,
 }
 
 /// The files that describe a system together.
@@ -101,7 +104,13 @@ impl Files {
             let origin = error.line.and_then(|line| origins.get(line - 1)).unwrap_or(&whole_file);
             origin.error(error.message)
         })?;
-        Ok(Converted { text, manifest, notes: draft.notes, builds })
+        Ok(Converted {
+            text,
+            manifest,
+            notes: draft.notes,
+            builds,
+            private_variables: draft.private_variables,
+        })
     }
 
     fn draft(&self, environment: &BTreeMap<String, String>) -> Result<(Draft, Builds), ManifestError> {

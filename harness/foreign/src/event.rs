@@ -195,7 +195,7 @@ impl EventLog {
             serde_json::to_writer(&mut lines, &line)?;
             lines.push(b'\n');
         }
-        self.file.write_all(&lines)
+        self.file.write_all(&secrets::hide_in_bytes(&lines, secrets::Scope::KnownValues))
     }
 }
 

@@ -109,6 +109,9 @@ pub struct Manifest {
     /// The variables of a Compose file whose values are in this manifest. `pack` names them.
     #[serde(default)]
     pub replaced_variables: Vec<String>,
+    /// The variables of the caller that all its programs get.
+    #[serde(default)]
+    pub pass_env: Vec<String>,
     /// What must hold for the values that nodes report.
     #[serde(default)]
     pub invariants: Vec<Invariant>,
@@ -263,6 +266,11 @@ impl Manifest {
             .chain(client)
     }
 
+    /// The directories that any of its services may read although the sandbox hides them.
+    pub(crate) fn readable(&self) -> impl Iterator<Item = &PathBuf> {
+        self.services.iter().flat_map(|service| &service.readable)
+    }
+
     /// How long all nodes may take to be ready. The waits for first health checks do not count against `starts-within`.
     pub(crate) fn startup_limit(&self) -> Duration {
         let intervals = self.services.iter().filter_map(|service| service.healthcheck.settings()?.interval);
@@ -293,6 +301,8 @@ impl Manifest {
             ("client", "a program that speaks a protocol needs no client".to_owned())
         } else if self.protocol.is_none() && is_client_empty {
             ("client", "the command that runs a client is empty".to_owned())
+        } else if let Some(name) = self.pass_env.iter().find(|name| !is_variable_name(name)) {
+            ("pass-env", format!("{name:?} is not the name of a variable; list each name, without a value"))
         } else if let Some(share) = self.availability.filter(|share| !(0.0..=1.0).contains(share)) {
             ("availability", format!("{share} is not a fraction from 0 to 1, such as 0.99"))
         } else if let Some(error) = self.invariants.iter().find_map(|it| it.first_error(&values)) {
@@ -320,6 +330,10 @@ impl Manifest {
             times.into_iter().find(|(_, time, most, _)| is_wrong(*time, *most))?;
         Some((key, format!("{} is out of range: it must be above 0 and at most {most}", Span(time))))
     }
+}
+
+fn is_variable_name(name: &str) -> bool {
+    !name.is_empty() && name.chars().all(|char| char.is_ascii_alphanumeric() || "_.-".contains(char))
 }
 
 fn current_format() -> u32 {

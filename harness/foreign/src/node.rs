@@ -37,6 +37,7 @@ use std::time::{Duration, Instant};
 use contract::NodeConfig;
 use contract::system::SUPERVISOR_ERROR;
 use nemesis::lab::private_mount;
+use nemesis::programs::Variables;
 use nemesis_policy::runbook::{Member, ORDERS, Version};
 use nix::unistd::User;
 use replication::NodeId;
@@ -94,7 +95,8 @@ pub fn run(manifest: &Path, node: NodeId, config: &NodeConfig) -> io::Result<u8>
     };
     let template = template.with_paths(&named, &named_data);
     let sdk_directory = manifest.may_have_tests().then(|| named.join(assertions::DIRECTORY));
-    let launcher = Launcher::new(service, version, &template, data, sdk_directory)?;
+    let passed = Variables::named(&manifest.pass_env);
+    let launcher = Launcher::new(service, version, &template, data, sdk_directory, passed)?;
     let user = find_user(service)?;
     let is_stopping = Arc::<AtomicBool>::default();
     signal_hook::flag::register(SIGTERM, Arc::clone(&is_stopping))?;

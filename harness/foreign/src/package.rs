@@ -2,6 +2,7 @@
 
 mod collisions;
 mod mounted;
+mod secrets;
 mod versions;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,14 +13,16 @@ use std::sync::Arc;
 use std::time::SystemTime;
 use std::{fs, io};
 
+use contract::process_system::SecretsAs;
 use contract::program_files::{SEPARATORS, copy_file, create_parent, inside, needed_files};
 use contract::system::ONLY_NEW_VERSION;
 use contract::user_file::ManifestError;
-use nemesis::programs::program_directories;
+use nemesis::programs::{Variables, program_directories};
 use nemesis_policy::toml_error;
 use traffic::Schema;
 
 use self::mounted::Mounted;
+use self::secrets::Secrets;
 use crate::Manifest;
 use crate::client::CLIENT_LOGS;
 use crate::compose::{self, Converted};
@@ -41,8 +44,17 @@ pub struct Package {
     pub images: Arc<Images>,
     /// What was assumed about its Compose file.
     pub notes: Vec<String>,
+    /// With the values of its secrets.
     text: String,
     files: BTreeMap<PathBuf, Content>,
+    secrets: Secrets,
+}
+
+/// Whether the files that are mounted in images are listed. They can be many.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Mounts {
+    Listed,
+    Skipped,
 }
 
 /// What a package has under a name.
@@ -66,13 +78,8 @@ pub struct Shipped {
 impl Package {
     /// Reads the manifest or the Compose file at `path`, and finds the files that it names.
     pub fn load(path: &Path) -> Result<Self, ManifestError> {
-        let mut package = Self::load_without_mounts(path)?;
+        let package = Self::read(path, Mounts::Listed)?;
         let refuse = |message| ManifestError { file: path.display().to_string(), line: None, message };
-        if let Some(collision) = package.collision_with_data() {
-            return Err(refuse(collision));
-        }
-        package.notes.extend(package.note_on_links());
-        package.add_mounted_files().map_err(refuse)?;
         let proto_files = package.proto_files().map_err(refuse)?;
         Schema::parse(proto_files.iter().map(|(name, text)| (name.as_str(), text.as_str())))
             .map_err(|error| refuse(format!("proto: {error}")))?;
@@ -90,24 +97,49 @@ impl Package {
         self.manifest.proto.iter().map(read).collect()
     }
 
-    /// The same without the files that are mounted in images, which can be many.
+    /// The same without the files that are mounted in images.
     pub(crate) fn load_without_mounts(path: &Path) -> Result<Self, ManifestError> {
+        Self::read(path, Mounts::Skipped)
+    }
+
+    fn read(path: &Path, mounts: Mounts) -> Result<Self, ManifestError> {
+        let refuse = |message| ManifestError { file: path.display().to_string(), line: None, message };
+        let of_copy =
+            Secrets::of_copy(path.parent().unwrap_or(path)).map_err(|error| refuse(error.to_string()))?;
+        let mut converted = convert(path, of_copy.as_ref())?;
+        let variables = std::mem::take(&mut converted.private_variables);
+        let mut package = Self::with_named_files(path, converted)?;
+        if mounts == Mounts::Listed {
+            if let Some(collision) = package.collision_with_data() {
+                return Err(refuse(collision));
+            }
+            package.notes.extend(package.note_on_links());
+            package.add_mounted_files().map_err(refuse)?;
+        }
+        package.files.remove(Path::new(secrets::LIST));
+        package.secrets = of_copy.unwrap_or_else(|| secrets::discover(&package, &variables));
+        package.notes.extend(package.secrets.note());
+        package.register_secrets();
+        Ok(package)
+    }
+
+    /// From now on, this process hides them in all that it prints and stores.
+    fn register_secrets(&self) {
+        self.secrets.register();
+        for (name, value) in Variables::named(&self.manifest.pass_env).0 {
+            let value = value.to_string_lossy();
+            if ::secrets::has_secret_value(&name, &value) || ::secrets::looks_random(&value) {
+                ::secrets::register([&*value]);
+            } else {
+                ::secrets::register(::secrets::secrets_in(&value));
+            }
+        }
+    }
+
+    fn with_named_files(path: &Path, converted: Converted) -> Result<Self, ManifestError> {
+        let Converted { text, mut manifest, notes, builds, .. } = converted;
         let file = path.display().to_string();
         let refuse = |message: String| ManifestError { file: file.clone(), line: None, message };
-        let Converted { text, mut manifest, notes, builds } = if contract::user_file::is_compose_file(path) {
-            compose::Files::of_compose_file(path).convert()?
-        } else {
-            let text = toml_error::read(path).map_err(|error| refuse(format!("cannot be read: {error}")))?;
-            match compose::Files::of_manifest(path, &text) {
-                Some(files) => files.convert()?,
-                None => Converted {
-                    manifest: Manifest::parse(&file, &text)?,
-                    text,
-                    notes: Vec::new(),
-                    builds: Builds::default(),
-                },
-            }
-        };
         let path = path.canonicalize().map_err(|error| refuse(error.to_string()))?;
         let directory = path.parent().unwrap_or(Path::new("/")).to_owned();
         let references = manifest.services_of_all_versions().filter_map(|service| service.image.as_deref());
@@ -130,7 +162,18 @@ impl Package {
             files.insert(ONLY_NEW_VERSION.into(), Content::Program(""));
         }
         let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-        Ok(Self { name, manifest, path: Some(path), directory: Some(directory), images, notes, text, files })
+        let secrets = Secrets::default();
+        Ok(Self {
+            name,
+            manifest,
+            path: Some(path),
+            directory: Some(directory),
+            images,
+            notes,
+            text,
+            files,
+            secrets,
+        })
     }
 
     /// Programs of the machine follow links, so a run needs what they lead to.
@@ -189,6 +232,7 @@ impl Package {
             notes: Vec::new(),
             text: shipped.manifest.to_owned(),
             files: shipped.files.iter().map(file).collect(),
+            secrets: Secrets::default(),
         }
     }
 
@@ -197,14 +241,17 @@ impl Package {
         self.files.keys().map(PathBuf::as_path).filter(|name| *name != ONLY_NEW_VERSION)
     }
 
-    /// Identifies the manifest, its files and the programs that its commands name as they are now.
+    /// Identifies the manifest, its files and the programs that its commands name as they are now. It says nothing about the values of
+    /// secrets.
     pub fn digest(&self) -> String {
         let mut hasher = DefaultHasher::new();
-        self.text.hash(&mut hasher);
+        self.secrets.conceal(&self.text).hash(&mut hasher);
         for (name, content) in self.files.iter().filter(|(name, _)| *name != ONLY_NEW_VERSION) {
             name.hash(&mut hasher);
             match content {
-                Content::Disk(path) => fs::read(path).ok().hash(&mut hasher),
+                Content::Disk(path) => {
+                    fs::read(path).ok().map(|bytes| self.secrets.conceal_bytes(bytes)).hash(&mut hasher)
+                }
                 Content::Program(text) => text.hash(&mut hasher),
                 Content::Link(target) => target.hash(&mut hasher),
                 Content::Directory => {}
@@ -235,8 +282,33 @@ impl Package {
         })
     }
 
-    /// Writes the manifest and its files to `directory`. Returns the path of the manifest.
+    /// Writes the manifest and its files to `directory`, with names in the place of secrets. Returns the path of the manifest.
     pub fn save(&self, directory: &Path) -> io::Result<PathBuf> {
+        let path = self.copy_to(directory)?;
+        self.write_secrets(directory, SecretsAs::Names)?;
+        Ok(path)
+    }
+
+    /// Changes the `form` of the secrets in its copy in `directory`.
+    pub fn write_secrets(&self, directory: &Path, form: SecretsAs) -> io::Result<()> {
+        self.secrets.write(directory, format!("{}.toml", self.name).as_ref(), self.files(), form)
+    }
+
+    /// Puts the values of its secrets into `copy`, which was made of its file or directory `source`.
+    pub(crate) fn reveal_secrets_in(&self, copy: &Path, source: &Path) -> io::Result<()> {
+        self.secrets.reveal_in(copy, source)
+    }
+
+    /// The names of its secrets.
+    pub(crate) fn secret_names(&self) -> impl Iterator<Item = &String> {
+        self.secrets.names()
+    }
+
+    pub(crate) fn made_up_secrets(&self) -> &[String] {
+        self.secrets.made_up_names()
+    }
+
+    fn copy_to(&self, directory: &Path) -> io::Result<PathBuf> {
         fs::create_dir_all(directory)?;
         for (name, content) in &self.files {
             match content {
@@ -260,6 +332,29 @@ impl Package {
         }
         Ok(path)
     }
+}
+
+/// The manifest at `path`, or that of the Compose file there. If it is a saved copy, it gets the values of its `secrets`.
+fn convert(path: &Path, secrets: Option<&Secrets>) -> Result<Converted, ManifestError> {
+    if contract::user_file::is_compose_file(path) {
+        return compose::Files::of_compose_file(path).convert();
+    }
+    let file = path.display().to_string();
+    let unreadable =
+        |error| ManifestError { file: file.clone(), line: None, message: format!("cannot be read: {error}") };
+    let text = toml_error::read(path).map_err(unreadable)?;
+    if let Some(files) = compose::Files::of_manifest(path, &text) {
+        return files.convert();
+    }
+    let text = secrets.map(|secrets| secrets.reveal(&text)).unwrap_or(text);
+    let manifest = Manifest::parse(&file, &text)?;
+    Ok(Converted {
+        manifest,
+        text,
+        notes: Vec::new(),
+        builds: Builds::default(),
+        private_variables: Vec::new(),
+    })
 }
 
 #[cfg(test)]

@@ -2,6 +2,9 @@
 
 #[cfg(target_os = "linux")]
 mod antithesis;
+mod needs;
+#[cfg(target_os = "linux")]
+mod obstacles;
 #[cfg(target_os = "linux")]
 mod processes;
 #[cfg(target_os = "linux")]
@@ -18,8 +21,8 @@ use std::time::Duration;
 use contract::{Delivery, FlawNote, System};
 use histories::Function;
 use histories::promise::Consistency;
-use nemesis::programs::is_installed;
 use nemesis_policy::Roster;
+use record::store::RunDirectory;
 use replication::claims::{Claims, FaultKind, Promise, Spares, Survival};
 
 use crate::Package;
@@ -170,15 +173,8 @@ impl System for ExternalSystem {
         if let Err(old) = nemesis::lab::can_isolate() {
             return Some(format!("{} cannot run: {old}", self.name()));
         }
-        let missing = self.package.manifest.needs.iter().filter(|(needed, _)| !is_here(needed));
-        let problems = missing.map(|(needed, install)| {
-            let is_command = needed.contains(' ');
-            let problem =
-                if is_command { format!("`{needed}` fails") } else { format!("{needed} is not installed") };
-            format!("{problem}; {install}")
-        });
-        let absent = self.package.manifest.services.iter().flat_map(|service| &service.readable);
-        let absent = absent.filter(|path| !path.exists());
+        let problems = needs::unmet(&self.package).into_iter();
+        let absent = self.package.manifest.readable().filter(|path| !path.exists());
         let absent = absent.map(|path| format!("{} is in `readable`, but does not exist", path.display()));
         let unusable = self
             .package
@@ -259,20 +255,13 @@ impl System for ExternalSystem {
 }
 
 fn commit_of(directory: &Path) -> Option<String> {
+    // A pack may bring a repository along, whose configuration names programs for Git to run.
+    let run = directory.parent().filter(|run| RunDirectory::open(run).test().exists());
     let mut git = Command::new("git");
-    git.arg("-C").arg(directory);
+    git.arg("-C").arg(run.and_then(Path::parent).unwrap_or(directory));
     git.args(["describe", "--always", "--dirty", "--abbrev=12", "--exclude=*"]);
     let message = git.output().ok().filter(|output| output.status.success())?.stdout;
     Some(String::from_utf8_lossy(&message).trim().to_owned()).filter(|commit| !commit.is_empty())
-}
-
-/// Whether a program is installed, or a command with arguments succeeds.
-fn is_here(needed: &str) -> bool {
-    if needed.contains(' ') {
-        let test = Command::new("sh").arg("-c").arg(needed).output();
-        return test.is_ok_and(|output| output.status.success());
-    }
-    is_installed(needed)
 }
 
 #[cfg(test)]
@@ -293,13 +282,5 @@ mod tests {
             nemesis::lab::can_isolate().is_err() || missing.contains("/no/such/directory is in `readable`"),
             "{missing}"
         );
-    }
-
-    #[test]
-    fn a_need_is_a_program_or_a_command_that_succeeds() {
-        assert!(is_here("sh"));
-        assert!(!is_here("no-such-program"));
-        assert!(is_here("test -d /"));
-        assert!(!is_here("test -f /"));
     }
 }

@@ -15,6 +15,7 @@ use histories::report::text::{Line, Tone, draw};
 use record::Story;
 use record::results::VerdictKind;
 use record::store::files;
+use secrets::Scope;
 use serde::Serialize;
 use terminal_size::{Width, terminal_size_of};
 
@@ -46,11 +47,12 @@ pub fn print(text: &str) -> io::Result<()> {
     }
 }
 
-/// `text` with its long lines wrapped, if `stream` is a terminal.
+/// `text` without known secrets, and with its long lines wrapped if `stream` is a terminal.
 pub fn fitted(text: &str, stream: impl AsFd) -> String {
+    let text = secrets::hide(text, Scope::KnownValues);
     match terminal_size_of(stream) {
-        Some((Width(width), _)) => wrap::wrap(text, width.into()),
-        None => text.to_owned(),
+        Some((Width(width), _)) => wrap::wrap(&text, width.into()),
+        None => text.into_owned(),
     }
 }
 
@@ -59,7 +61,7 @@ pub fn fitted(text: &str, stream: impl AsFd) -> String {
 /// # Errors
 /// When standard output cannot be written. A closed pipe is not an error.
 pub fn print_exactly(text: &str) -> io::Result<()> {
-    put_out(&mut io::stdout().lock(), text)
+    put_out(&mut io::stdout().lock(), &secrets::hide(text, Scope::KnownValues))
 }
 
 /// Prints `value` as a JSON document.

@@ -11,6 +11,7 @@ const PURE: &[(&str, &str)] = &[
     ("histories", "histories"),
     ("replication", "systems/replication"),
     ("nemesis_policy", "nemesis/policy"),
+    ("secrets", "harness/decoders/secrets"),
     ("record", "harness/record"),
     ("report", "harness/report"),
     ("contract", "harness/contract"),
@@ -59,7 +60,7 @@ const RESTRICTED: &[(&str, &str)] = &[
     ("clocks", "nemesis_policy"),
     ("disks", "nemesis_policy"),
     ("procsim", "nemesis_policy"),
-    ("nemesis", "nemesis_policy replication"),
+    ("nemesis", "nemesis_policy replication secrets"),
     ("replica_server", "replication"),
     ("systems", "replication"),
 ];

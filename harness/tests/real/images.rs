@@ -192,7 +192,10 @@ fn names() {
     let start = || {
         run(
             &workdir,
-            "nodes = 1\nimage = 'team/app:2'\nrun = ['sleep', '99']",
+            &format!(
+                "nodes = 1\nimage = 'team/app:2'\nrun = ['sleep', '99']\nreadable = [{:?}]",
+                workdir.path("bin")
+            ),
             "--world real --time-limit 300ms",
         )
     };

@@ -12,8 +12,8 @@ use super::{
     cluster, combinations, compose, connections, coverage, crash, deaths, debug, directories, exits,
     fail_fast, faulty_systems, findings, flaws, foreign, foreign_logs, images, invariants, kafka, leaders,
     library, machines, maelstrom, maelstrom_protocol, mix, network, operated_raft, operator,
-    ordinary_servers, reactive, retests, roles, runs, scenario, search, series, shop, shortcuts, stale_reads,
-    stalls, test_commands, traced, tutorials, watches,
+    ordinary_servers, reactive, retests, roles, runs, sandbox, scenario, search, secrets, series, shop,
+    shortcuts, stale_reads, stalls, test_commands, traced, tutorials, watches,
 };
 
 #[derive(Clone, Copy)]
@@ -66,6 +66,8 @@ const WAITING: &[&[Test]] = &[
     network::TESTS,
     library::TESTS,
     roles::TESTS,
+    sandbox::TESTS,
+    secrets::TESTS,
     compose::TESTS,
     shop::TESTS,
     tutorials::TESTS,
@@ -107,6 +109,8 @@ const COMPUTING: &[&[Test]] = &[
     operator::SIMULATED,
     builtin_clients::SIMULATED,
     roles::SIMULATED,
+    sandbox::SIMULATED,
+    secrets::SIMULATED,
     compose::SIMULATED,
     tutorials::SIMULATED,
     test_commands::SIMULATED,

@@ -237,7 +237,7 @@ fn command(node: NodeId, addresses: &Addresses, config: &ClusterConfig) -> NodeC
     NodeCommand {
         program: env!("CARGO_BIN_EXE_tribunal").into(),
         args: Builtin(Pb).node_program(node, &node_config).expect("this program knows its own path").args,
-        env: Vec::new(),
+        env: nemesis::programs::Variables::default(),
         files: Files::Shared,
         stdout: home.join("stdout.log"),
         stderr: home.join("stderr.log"),

@@ -81,16 +81,26 @@ pub struct Directory {
     pub access: Access,
 }
 
-/// Whether a node may write to a directory.
+/// What a node may do with a directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Access {
     ReadOnly,
     Writable,
     /// Writable only for the node's first program. A node has at most one such directory.
     SupervisorOnly,
-    /// Writable for all users, like `/tmp`. It is created if it is missing, and other directories may be mounted in it. A node that cannot
-    /// be isolated uses that of the machine.
+    /// Writable for all users, like `/tmp`. It is created if it is missing, and other directories may be mounted in it. Without
+    /// namespaces it cannot be mounted, and `TMPDIR` names the source of `/tmp`.
     Temporary,
+    /// It appears empty, if it exists. It may also be a file or a socket.
+    Hidden,
+}
+
+impl Directory {
+    /// The directory of the machine at `path`.
+    pub fn at(path: impl Into<PathBuf>, access: Access) -> Self {
+        let path = path.into();
+        Self { source: path.clone(), path, access }
+    }
 }
 
 impl Files {

@@ -45,8 +45,10 @@ use self::messages::{Report, Request, UNLIMITED};
 pub use self::mounts::FileView;
 use self::rlimits::{Resource, is_lowered};
 use self::state::node_state;
+use super::confinement::carry_only;
 use super::error::{LabError, named};
 use super::sandbox::role::Role;
+use crate::programs::Variables;
 
 /// How long it may take until a program is executed.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
@@ -73,8 +75,8 @@ pub struct NodeCommand {
     /// The executable: a path, or a name that is looked up in `PATH`.
     pub program: PathBuf,
     pub args: Vec<OsString>,
-    /// Added to the engine's environment.
-    pub env: Vec<(OsString, OsString)>,
+    /// Added to the engine's environment. With isolated `files`, the program has no other variables.
+    pub env: Variables,
     /// Which of the machine's files it can read and write.
     pub files: Files,
     pub directory: PathBuf,
@@ -390,6 +392,11 @@ fn supervisor_command(
         return Err(named(&command.directory)(io::ErrorKind::NotADirectory.into()));
     }
     let mut supervisor = Role::Supervisor.command();
+    if command.files == Files::Shared {
+        supervisor.envs(&command.env.0);
+    } else {
+        carry_only(&command.env, &mut supervisor);
+    }
     let [stdout, stderr] = &around.logs;
     let clock = around.clock.as_ref().map(|clock| clock.pass_to(&mut supervisor)).transpose()?;
     supervisor
@@ -400,7 +407,6 @@ fn supervisor_command(
         .args(command.files.to_arguments())
         .arg(&command.program)
         .args(&command.args)
-        .envs(command.env.iter().cloned())
         .current_dir(&command.directory)
         .stdin(OwnedFd::from(engine))
         .stdout(stdout.try_clone()?)

@@ -123,7 +123,7 @@ pub(crate) fn server(name: &str) -> NodeCommand {
     NodeCommand {
         program: "/proc/self/exe".into(),
         args: vec![SERVER.into(), name.into()],
-        env: vec![("GREETING".into(), "hello".into())],
+        env: nemesis::programs::Variables([("GREETING".into(), "hello".into())].into()),
         files: Files::Shared,
         directory: scratch(),
         stdout: scratch().join("stdout"),

@@ -72,7 +72,7 @@ fn ends_the_next_connection(limit: Limit) {
     let mut lab = lab_of(1);
     let mut echo = server("echo");
     // Telling where it failed needs memory, too.
-    echo.env.push(("RUST_BACKTRACE".into(), "0".into()));
+    echo.env.0.insert("RUST_BACKTRACE".into(), "0".into());
     lab.start(n1(), &echo).unwrap();
     let mut first = connect(&lab, n1());
     ping(&mut first).unwrap();

@@ -5,10 +5,10 @@ use std::fmt::Write;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use histories::plain;
+use secrets::{HIDDEN, Scope, Sensitivity};
 use serde_json::{Map, Value};
 
 use crate::payload::{as_text, json};
-use crate::secrets::{self, HIDDEN};
 
 /// The fields that usually have the kind of a message, the most specific first. They are compared without case and underscores.
 const KIND_FIELDS: [&str; 14] = [
@@ -54,7 +54,7 @@ pub(crate) fn take_kind(content: &mut Value) -> Option<String> {
         }
         Value::String(text) => {
             let (first, rest) = text.split_once(' ').unwrap_or((text, ""));
-            if !is_name(first) || secrets::is_secret_name(first) {
+            if !is_name(first) || may_announce_secret(first) {
                 return None;
             }
             let kind = first.to_owned();
@@ -71,7 +71,7 @@ pub(crate) fn has_kind(content: &Value) -> bool {
 }
 
 pub(crate) fn shown_kind(kind: &str) -> String {
-    plain(&kind.chars().take(KIND_CHARS_MAX).collect::<String>())
+    plain(&secrets::hide(kind, Scope::KnownValues).chars().take(KIND_CHARS_MAX).collect::<String>())
 }
 
 /// The outermost object has no braces, and the outermost list no brackets.
@@ -79,7 +79,7 @@ pub(crate) fn text(content: &Value) -> String {
     let mut line = Line(String::new());
     match content {
         Value::Null => {}
-        Value::String(text) => line.0 = secrets::hide_in(text),
+        Value::String(text) => line.0 = hide_in_command(text),
         Value::Object(fields) => line.add_fields(fields, 0),
         Value::Array(items) => line.add_items(items, " ", 0),
         Value::Bool(_) | Value::Number(_) => line.add(content, 0),
@@ -112,7 +112,7 @@ fn take_kind_of_body(envelope: &mut Map<String, Value>) -> Option<String> {
 fn take_variant(content: &mut Value) -> Option<String> {
     let fields = content.as_object_mut().filter(|fields| fields.len() == 1)?;
     let (name, inner) = fields.iter_mut().next()?;
-    if !is_name(name) || !inner.is_object() || secrets::is_secret_name(name) {
+    if !is_name(name) || !inner.is_object() || may_announce_secret(name) {
         return None;
     }
     let kind = shown_kind(name);
@@ -128,6 +128,29 @@ fn is_name(text: &str) -> bool {
         && text.starts_with(|char: char| char.is_ascii_alphabetic())
         && text.chars().all(is_allowed)
         && !has_lone_prefix
+}
+
+/// Such a word stays in the text, where the filter sees it before the secret.
+fn may_announce_secret(name: &str) -> bool {
+    Sensitivity::of(name) != Sensitivity::Ordinary
+}
+
+fn is_secret(name: &str, value: &Value) -> bool {
+    match value {
+        Value::Null | Value::Bool(_) => false,
+        Value::String(text) => secrets::is_secret_field(name, text),
+        Value::Number(_) | Value::Array(_) | Value::Object(_) => Sensitivity::of(name) == Sensitivity::Secret,
+    }
+}
+
+/// Protocols of text lines, such as SMTP and the inline commands of Redis, send a password after `AUTH` or `PASS`.
+fn hide_in_command(text: &str) -> String {
+    match text.split_once(' ') {
+        Some((command, _)) if ["auth", "pass"].iter().any(|known| command.eq_ignore_ascii_case(known)) => {
+            format!("{command} {HIDDEN}")
+        }
+        Some(_) | None => secrets::hide(text, Scope::Text).into_owned(),
+    }
 }
 
 struct Line(String);
@@ -148,7 +171,7 @@ impl Line {
             }
             Value::String(text) => match encoded_in(text) {
                 Some(inner) if depth <= DEPTH_MAX => self.add(&inner, depth + 1),
-                Some(_) | None => self.add_string(&secrets::hide_in(text)),
+                Some(_) | None => self.add_string(&hide_in_command(text)),
             },
             Value::Null | Value::Bool(_) | Value::Number(_) => {
                 write!(self.0, "{value}").expect("writing to a string cannot fail");
@@ -164,7 +187,7 @@ impl Line {
             self.0 += if index == 0 { "" } else { " " };
             self.add_string(name);
             self.0.push('=');
-            if secrets::is_secret(name, value) { self.0 += HIDDEN } else { self.add(value, depth) }
+            if is_secret(name, value) { self.0 += HIDDEN } else { self.add(value, depth) }
         }
     }
 
@@ -174,7 +197,9 @@ impl Line {
                 return;
             }
             self.0 += if index == 0 { "" } else { separator };
-            self.add(item, depth);
+            // Redis lists a map as names and values in turn.
+            let name = index.checked_sub(1).and_then(|previous| items[previous].as_str()).unwrap_or_default();
+            if is_name(name) && is_secret(name, item) { self.0 += HIDDEN } else { self.add(item, depth) }
         }
     }
 

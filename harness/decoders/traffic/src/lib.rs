@@ -18,7 +18,6 @@ mod pcap;
 mod protobuf;
 mod protocols;
 pub mod resp;
-mod secrets;
 mod streams;
 
 pub use capture::{Capture, Packet};

@@ -6,12 +6,14 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 use std::{fs, io};
 
 use contract::Addresses;
+use contract::shell::shell;
 use histories::Invocation;
+use nemesis::programs::Variables;
 use replication::NodeId;
 use tokio::time::Instant;
 
@@ -21,6 +23,7 @@ use super::hangs::Hangs;
 use super::node_addresses::NodeAddresses;
 use super::pauses::Pauses;
 use super::program::Program;
+use super::sandbox;
 use super::slow_answers::SlowAnswers;
 use crate::template::Template;
 use crate::{Manifest, is_simulated, lock};
@@ -34,6 +37,8 @@ pub(crate) struct Pool {
     pub(super) addresses: NodeAddresses,
     /// Working directory of the programs.
     directory: PathBuf,
+    /// Set when the thread of the clients has entered the sandbox.
+    variables: OnceLock<Variables>,
     idle: Mutex<Idle>,
     pauses: Mutex<Pauses>,
     hangs: Mutex<Hangs>,
@@ -52,6 +57,7 @@ impl Pool {
             manifest,
             addresses: addresses.into(),
             directory,
+            variables: OnceLock::new(),
             idle: Mutex::default(),
             pauses: Mutex::default(),
             hangs: Mutex::default(),
@@ -137,12 +143,19 @@ impl Pool {
         let logs = self.directory.join(CLIENT_LOGS);
         fs::create_dir_all(&logs)?;
         *started += 1;
-        Program::start(
-            node,
-            self.addresses.of(node),
-            &command,
-            &self.directory,
-            logs.join(format!("{node}-{started}.log")),
-        )
+        let mut shell = shell(&command, &self.directory);
+        if !is_simulated() {
+            shell.env_clear().envs(&self.enter_sandbox()?.0);
+        }
+        Program::start(node, self.addresses.of(node), shell, logs.join(format!("{node}-{started}.log")))
+    }
+
+    /// Confines the calling thread, which starts all client programs. Returns their variables. A simulation has done that for its host.
+    fn enter_sandbox(&self) -> io::Result<&Variables> {
+        if let Some(variables) = self.variables.get() {
+            return Ok(variables);
+        }
+        let variables = sandbox::enter(&self.manifest, &self.directory)?;
+        Ok(self.variables.get_or_init(|| variables))
     }
 }

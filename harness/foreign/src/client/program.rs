@@ -3,11 +3,10 @@
 use std::fs::{self, OpenOptions};
 use std::io;
 use std::net::IpAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::Duration;
 
-use contract::shell::shell;
 use nemesis_policy::safe_open;
 use replication::NodeId;
 use rustix::io::ioctl_fionread;
@@ -55,17 +54,16 @@ pub(super) struct Program {
 }
 
 impl Program {
-    /// Starts `command` in a shell. What it writes to standard error is appended to the file `errors`.
+    /// Starts a `shell`. What it writes to standard error is appended to the file `errors`.
     pub(super) fn start(
         node: NodeId,
         address: IpAddr,
-        command: &str,
-        directory: &Path,
+        shell: std::process::Command,
         errors: PathBuf,
     ) -> io::Result<Self> {
         let log = OpenOptions::new().create(true).append(true).open(&errors)?;
         let errors_begin = log.metadata()?.len();
-        let mut shell = Command::from(shell(command, directory));
+        let mut shell = Command::from(shell);
         let mut child =
             shell.kill_on_drop(true).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(log).spawn()?;
         let group =

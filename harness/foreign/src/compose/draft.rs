@@ -20,6 +20,8 @@ pub(super) struct Draft {
     /// In the order of the Compose file.
     pub(super) services: Vec<ServiceDraft>,
     pub(super) notes: Vec<String>,
+    /// From the environment and from files of variables.
+    pub(super) private_variables: Vec<(String, String)>,
 }
 
 #[derive(Debug)]

@@ -25,6 +25,13 @@ pub(super) fn read(
     Ok(())
 }
 
+/// The variables of the file at `path`, up to its first line that only a shell understands.
+pub(crate) fn variables_in(path: &Path) -> BTreeMap<String, String> {
+    let mut values = BTreeMap::new();
+    drop(read(path, &mut Variables::new(BTreeMap::new()), &mut values));
+    values
+}
+
 /// Reads the comment or the assignment with which `text` begins. Returns what follows.
 fn statement<'a>(
     text: &'a str,
@@ -59,6 +66,7 @@ fn statement<'a>(
             (variables.fill(value.trim_end(), values)?, next_lines)
         }
     };
+    variables.note_from_file(name, &value);
     values.insert(name.to_owned(), value);
     Ok(rest)
 }

@@ -21,12 +21,20 @@ pub(super) struct Variables {
     unset: BTreeSet<String>,
     /// Those whose values went into the project.
     used: BTreeSet<String>,
+    /// Those of the files that `env_file` names.
+    of_files: BTreeMap<String, String>,
     inserted_bytes: usize,
 }
 
 impl Variables {
     pub(super) const fn new(values: BTreeMap<String, String>) -> Self {
-        Self { values, unset: BTreeSet::new(), used: BTreeSet::new(), inserted_bytes: 0 }
+        Self {
+            values,
+            unset: BTreeSet::new(),
+            used: BTreeSet::new(),
+            of_files: BTreeMap::new(),
+            inserted_bytes: 0,
+        }
     }
 
     pub(super) fn get(&self, name: &str) -> Option<&String> {
@@ -56,6 +64,15 @@ impl Variables {
     /// The names of the variables that have been replaced by their values.
     pub(super) fn used(&self) -> Vec<String> {
         self.used.iter().cloned().collect()
+    }
+
+    pub(super) fn note_from_file(&mut self, name: &str, value: &str) {
+        self.of_files.insert(name.to_owned(), value.to_owned());
+    }
+
+    /// All whose values are not in the Compose file, and so may be private.
+    pub(super) fn into_private(self) -> Vec<(String, String)> {
+        self.values.into_iter().chain(self.of_files).collect()
     }
 
     pub(super) fn note(&self, file: &Origin) -> Option<String> {

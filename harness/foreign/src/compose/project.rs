@@ -100,7 +100,7 @@ impl Context<'_> {
         if !used.is_empty() {
             system.set("replaced-variables", used, file);
         }
-        Ok(Draft { system, services, notes: self.notes })
+        Ok(Draft { system, services, notes: self.notes, private_variables: self.variables.into_private() })
     }
 }
 

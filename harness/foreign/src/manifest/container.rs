@@ -162,10 +162,8 @@ impl Service {
             return Some((key, "the command is empty".to_owned()));
         }
         if self.image.is_some() {
-            let key =
-                first_set(&[("private", !self.private.is_empty()), ("readable", !self.readable.is_empty())]);
-            let of_machine = key.map(|key| {
-                (key, format!("`{key}` is for directories of the machine; an image has `volumes`"))
+            let of_machine = (!self.private.is_empty()).then(|| {
+                ("private", "`private` is for directories of the machine; an image has `volumes`".to_owned())
             });
             return of_machine.or_else(|| self.first_invalid_key_of_image());
         }

@@ -8,6 +8,7 @@ use std::{fs, io};
 
 use contract::system::{SIMULATED_VARIABLE, UNDER_TEST_VARIABLE};
 use nemesis::lab::{OpenFiles, RootEntry};
+use nemesis::programs::Variables;
 use nemesis_policy::in_root::resolve;
 use nemesis_policy::node_files::ROOT;
 use nemesis_policy::runbook::Version;
@@ -40,6 +41,8 @@ pub(super) struct Launcher<'a> {
     /// Where programs see the directory for their assertions. `None` if the system cannot have test commands.
     sdk_directory: Option<PathBuf>,
     root: Option<Root>,
+    /// Those of `pass-env`. The programs of an image inherit no others.
+    passed: Variables,
 }
 
 struct Root {
@@ -55,6 +58,7 @@ impl<'a> Launcher<'a> {
         template: &'a Template,
         data: &Path,
         sdk_directory: Option<PathBuf>,
+        passed: Variables,
     ) -> io::Result<Self> {
         let optional_template = template.for_commands_of(service);
         if service.image.is_none() {
@@ -65,6 +69,7 @@ impl<'a> Launcher<'a> {
                 data: data.to_owned(),
                 sdk_directory,
                 root: None,
+                passed,
             });
         }
         let container = Container::read(data.parent().unwrap_or(data), version)?;
@@ -84,6 +89,7 @@ impl<'a> Launcher<'a> {
             )?,
             sdk_directory,
             root: Some(Root { container, entry }),
+            passed,
         })
     }
 
@@ -185,6 +191,7 @@ impl<'a> Launcher<'a> {
             Some(root) => root.prepare(&mut command),
             None => _ = command.current_dir(&self.data).env("HOME", &self.data),
         }
+        command.envs(&self.passed.0);
         for name in &self.service.unset_env {
             command.env_remove(name);
         }

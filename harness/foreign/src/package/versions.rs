@@ -4,10 +4,12 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use contract::process_system::SecretsAs;
 use contract::user_file::describes_system;
 use toml::{Table, Value};
 
 use super::Package;
+use super::secrets::{self, Secrets};
 use crate::image::{Builds, Images};
 use crate::manifest::{CommandLine, Service};
 
@@ -21,7 +23,9 @@ pub struct OtherVersions<'a> {
 impl Package {
     /// Writes the package to `directory`, with an `upgrade` between these versions. Returns the path of its manifest.
     pub fn save_with_upgrade(&self, versions: OtherVersions<'_>, directory: &Path) -> io::Result<PathBuf> {
-        let path = self.save(directory)?;
+        let path = self.copy_with_values(directory)?;
+        let mut secrets = Secrets::default();
+        secrets.extend(&self.secrets);
         let mut manifest: Table = self.text.parse().map_err(io::Error::other)?;
         let mut upgrade = match manifest.remove("upgrade") {
             Some(Value::Table(stated)) => stated,
@@ -29,18 +33,37 @@ impl Package {
         };
         upgrade.retain(|key, _| ["order", "downgrade"].contains(&key));
         if let Some(new) = versions.new {
-            upgrade.extend(self.save_version(new, "new-version", directory)?);
+            upgrade.extend(self.save_version(new, "new-version", directory, &mut secrets)?);
         }
         if let Some(old) = versions.old {
-            upgrade.insert("from".to_owned(), self.save_version(old, "old-version", directory)?.into());
+            upgrade.insert(
+                "from".to_owned(),
+                self.save_version(old, "old-version", directory, &mut secrets)?.into(),
+            );
         }
         manifest.insert("upgrade".to_owned(), upgrade.into());
         fs::write(&path, manifest.to_string())?;
+        let combined = Self::load(&path).map_err(|error| io::Error::other(error.message))?;
+        Self { secrets, ..combined }.write_secrets(directory, SecretsAs::Names)?;
         Ok(path)
     }
 
-    /// Adds what `source` has to the package in `directory`, under `name`. Returns the keys that refer to it.
-    fn save_version(&self, source: &str, name: &str, directory: &Path) -> io::Result<Table> {
+    /// A copy that is like an original.
+    fn copy_with_values(&self, directory: &Path) -> io::Result<PathBuf> {
+        let path = self.copy_to(directory)?;
+        self.write_secrets(directory, SecretsAs::Values)?;
+        record::store::files::optional(fs::remove_file(directory.join(secrets::LIST)))?;
+        Ok(path)
+    }
+
+    /// Adds what `source` has to the package in `directory`, under `name`, and to its `secrets`. Returns the keys that refer to it.
+    fn save_version(
+        &self,
+        source: &str,
+        name: &str,
+        directory: &Path,
+        secrets: &mut Secrets,
+    ) -> io::Result<Table> {
         let mut keys = Table::new();
         if !describes_system(source) {
             let own = if Path::new(source).exists() { None } else { self.directory.clone() };
@@ -53,6 +76,7 @@ impl Package {
             return Ok(keys);
         }
         let other = Self::load(Path::new(source)).map_err(io::Error::other)?;
+        secrets.extend(&other.secrets);
         let service =
             self.replacing_service(&other).map_err(|why| io::Error::other(format!("{source}: {why}")))?;
         if let Some(reference) = &service.image {
@@ -61,7 +85,7 @@ impl Package {
                 self.pin_other(&other.images, reference, name, directory)?.into(),
             );
         } else if other.files().next().is_some() {
-            fs::remove_file(other.save(&directory.join(name))?)?;
+            fs::remove_file(other.copy_with_values(&directory.join(name))?)?;
             keys.insert("directory".to_owned(), name.into());
         }
         if self.manifest.main_services().count() == 1 {

@@ -1,5 +1,6 @@
 //! Starts the nodes and the clients of a system that a manifest describes.
 
+use std::collections::BTreeSet;
 use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -7,7 +8,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use contract::log_checker::LogChecker;
-use contract::process_system::Contents;
+use contract::process_system::{Contents, SecretsAs};
 use contract::system::{EVENT_LOG, HOSTS_FILE};
 use contract::test_commands::CommandSettings;
 use contract::{
@@ -15,13 +16,13 @@ use contract::{
 };
 #[cfg(feature = "maelstrom")]
 use contract::{Framed, MessageTotals};
-use nemesis::lab::{create_for_all_users, name_hosts};
+use nemesis::lab::{create_for_all_users, name_hosts, with_hidden};
 use nemesis_policy::Roster;
 use nemesis_policy::node_files::{Access, Directory, Files, IN_MEMORY, Root};
 use record::services::ServiceNodes;
 use replication::NodeId;
 
-use super::ExternalSystem;
+use super::{ExternalSystem, obstacles};
 use crate::client::{BuiltinClients, CLIENT_LOGS, EntryNodes, ExternalClients, Pool, Servers};
 use crate::log_checker::ExternalLogChecker;
 #[cfg(feature = "maelstrom")]
@@ -39,21 +40,21 @@ impl ExternalSystem {
     fn files(&self, node: NodeId, config: &NodeConfig) -> io::Result<Files> {
         let service = self.package.manifest.service_of(node);
         let home = config.data.parent().unwrap_or(&config.data);
-        let directory = |path: PathBuf, access| Directory { path: path.clone(), source: path, access };
         let readable = service.readable.iter().cloned().chain([self.directory()]);
         let mut directories: Vec<Directory> =
-            readable.map(|path| directory(path, Access::ReadOnly)).collect();
-        directories.push(directory(home.to_owned(), Access::SupervisorOnly));
-        directories.push(directory(config.data.clone(), Access::Writable));
+            readable.map(|path| Directory::at(path, Access::ReadOnly)).collect();
+        directories.push(Directory::at(home, Access::SupervisorOnly));
+        directories.push(Directory::at(&config.data, Access::Writable));
         fs::create_dir_all(home.join(assertions::DIRECTORY))?;
-        directories.push(directory(home.join(assertions::DIRECTORY), Access::Writable));
+        directories.push(Directory::at(home.join(assertions::DIRECTORY), Access::Writable));
         for path in &service.private {
             let source = home.join("private").join(path.strip_prefix("/").unwrap_or(path));
             fs::create_dir_all(&source)?;
             directories.push(Directory { path: path.clone(), source, access: Access::Writable });
         }
         let Some(reference) = &service.image else {
-            return Ok(Files::Isolated([temporary_directories(home, &directories)?, directories].concat()));
+            let given = [temporary_directories(home, &directories)?, directories].concat();
+            return Ok(Files::Isolated(with_hidden(given)));
         };
         let image = self.package.images.get(reference).map_err(io::Error::other)?;
         Ok(Files::WithRoot(directories, self.root(node, image, config)?))
@@ -144,10 +145,30 @@ impl ProcessSystem for ExternalSystem {
         let volumes = manifest.services.iter().flat_map(|service| &service.volumes);
         let texts = volumes.filter(|volume| matches!(volume.contents, VolumeContents::Text(_)));
         let files = self.package.files().chain(texts.map(|volume| volume.target.as_path()));
+        let needed_variables =
+            BTreeSet::from_iter(self.package.secret_names().chain(&manifest.pass_env).cloned());
+        let variables = of_services.chain(&manifest.replaced_variables);
         Contents {
-            variables: of_services.chain(&manifest.replaced_variables).cloned().collect(),
+            variables: variables.filter(|name| !needed_variables.contains(*name)).cloned().collect(),
             files: files.map(Path::to_owned).collect(),
+            needed_variables,
+            made_up_secrets: self.package.made_up_secrets().iter().cloned().collect(),
         }
+    }
+
+    fn write_secrets(&self, directory: &Path, form: SecretsAs) -> io::Result<()> {
+        self.package.write_secrets(directory, form)
+    }
+
+    fn passed_variables(&self) -> &[String] {
+        &self.package.manifest.pass_env
+    }
+
+    fn sandbox_obstacles(&self, printed: &str, run: &Path) -> Vec<String> {
+        if self.is_self_contained() {
+            return Vec::new();
+        }
+        obstacles::find(&self.package, self.package.manifest.texts(), printed, run)
     }
 
     fn embed_images(&self, directory: &Path) -> io::Result<()> {

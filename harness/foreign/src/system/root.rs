@@ -13,6 +13,7 @@ use nemesis_policy::runbook::Version;
 use replication::NodeId;
 
 use super::{ExternalSystem, antithesis};
+use crate::Package;
 use crate::container::Container;
 use crate::image::Image;
 use crate::manifest::{HOME_IN_ROOT, Volume, VolumeContents};
@@ -31,6 +32,7 @@ const LAYER: &str = Root::LAYER;
 /// The places of one node's volumes.
 struct Volumes<'a> {
     image: &'a Image,
+    package: &'a Package,
     /// The directory of the manifest.
     system: PathBuf,
     /// The node's data directory, which is on its disk.
@@ -62,8 +64,13 @@ impl ExternalSystem {
         mounts.push(mount(&in_home(&assertions), Source::Writable(assertions.clone())));
         mounts.extend(antithesis::mounts(service, &self.directory(), home)?);
         mounts.extend(service.tmpfs.iter().map(|target| mount(target, Source::Tmpfs)));
-        let volumes =
-            Volumes { image, system: self.directory(), data, shared: home.with_file_name(SHARED_VOLUMES) };
+        let volumes = Volumes {
+            image,
+            package: &self.package,
+            system: self.directory(),
+            data,
+            shared: home.with_file_name(SHARED_VOLUMES),
+        };
         let of_data = Volume::of_image(in_home(data));
         for volume in container.volumes(service).iter().chain([&of_data]) {
             let source = volumes.create(volume).map_err(|error| {
@@ -120,7 +127,11 @@ impl Volumes<'_> {
             VolumeContents::Bind(source) if volume.is_read_only && self.system.join(source).exists() => {
                 self.system.join(source)
             }
-            VolumeContents::Bind(source) => self.copy_to_disk(&self.system.join(source), &volume.target)?,
+            VolumeContents::Bind(source) => {
+                let path = self.copy_to_disk(&self.system.join(source), &volume.target)?;
+                self.package.reveal_secrets_in(&path, source)?;
+                path
+            }
             VolumeContents::Text(text) => {
                 let path = self.place_on_disk(&volume.target);
                 fs::write(&path, text)?;

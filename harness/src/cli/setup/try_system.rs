@@ -21,11 +21,15 @@ use engine::workload::Workload;
 use engine::workload::custom::CustomWorkload;
 use nemesis::lab::{self, EngineCommand};
 use processes::cluster::Disks;
+use processes::hiding;
+use processes::judge::obstacles;
 use real_world::world::{Clocks, RealConfig, RealWorld, machine_time};
 use record::services::{ServiceSummary, Traffic};
+use record::store::RunDirectory;
 use record::store::layout;
 use record::text::quantity::Count;
 use record::text::quoting::shell;
+use replication::NodeId;
 use report::terminal::print;
 use serde_json::json;
 use trials::Registry;
@@ -92,14 +96,25 @@ impl TryArgs {
         let _lock = directory::lock(&self.directory)?;
         let directory = directory::prepare(&self.directory)?;
         let code = self.start(&system, &directory);
+        if let Some(processes) = system.as_processes() {
+            hiding::in_run(
+                &RunDirectory::open(&directory),
+                processes,
+                &nodes_of(&system, self.nodes(&system)),
+            )?;
+        }
         layout::list(&directory)?;
         code
+    }
+
+    fn nodes(&self, system: &SystemUnderTest) -> usize {
+        self.nodes.map_or(system.claims().servers_default, Count::size)
     }
 
     fn start(&self, system: &SystemUnderTest, directory: &Path) -> Result<u8, CliError> {
         let manifest = system.save(&directory.join("system"))?;
         let name = manifest.map_or_else(|| system.name().into(), PathBuf::into_os_string);
-        let nodes = self.nodes.map_or(system.claims().servers_default, Count::size).to_string();
+        let nodes = self.nodes(system).to_string();
         let mut args = vec!["try-inside".into(), name, "--nodes".into(), nodes.into()];
         args.extend(["--directory".into(), directory.into(), "--called".into(), system.argument().into()]);
         args.extend(self.workload.iter().flat_map(|file| ["--workload".into(), file.into()]));
@@ -137,7 +152,7 @@ impl TryInsideArgs {
         let directory = self.directory.clone();
         let config = RealConfig { cluster_config, seed: 1, directory, disks, clocks, tcp_rto_max: None };
         let begin = machine_time();
-        let refuse = |error| self.refusal(&error);
+        let refuse = |error| self.refusal(system, &error);
         let processes = system.processes().map_err(refuse)?;
         let mut world = RealWorld::open_without_warm_up(processes, &config).map_err(refuse)?;
         let took = machine_time().saturating_sub(begin);
@@ -191,8 +206,14 @@ impl TryInsideArgs {
         Ok(workloads)
     }
 
-    fn refusal(&self, error: &io::Error) -> CliError {
-        let sentence = format!("{error}; logs are in {}", self.directory.display());
+    fn refusal(&self, system: &SystemUnderTest, error: &io::Error) -> CliError {
+        let mut parts = vec![error.to_string()];
+        if let Some(processes) = system.as_processes() {
+            let run = RunDirectory::open(&self.directory);
+            parts.extend(obstacles(processes, &run, &nodes_of(system, self.nodes), &error.to_string()));
+        }
+        let sentence =
+            format!("{}; logs are in {}", hiding::in_text(&parts.join("; ")), self.directory.display());
         if BrokenProgram::caused(error) { CliError::arguments(sentence) } else { CliError::harness(sentence) }
     }
 
@@ -228,6 +249,11 @@ impl TryInsideArgs {
             called = shell(&self.called)
         )
     }
+}
+
+/// With the one in reserve.
+fn nodes_of(system: &SystemUnderTest, replicas: usize) -> Vec<NodeId> {
+    system.roster_with_reserve(replicas, 1).all_nodes()
 }
 
 fn possible_workloads(smoke_tests: &[SmokeTest]) -> Vec<Workload> {

@@ -6,11 +6,14 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use contract::process_system::Contents;
+use contract::process_system::{Contents, SecretsAs};
 use contract::system::SHARED_VOLUMES;
 use engine::Case;
 use engine::config::test_file::TestFile;
+use engine::judge::analyzed_run::rewrite_page;
 use histories::plain;
+use nemesis_policy::node_files::IN_MEMORY;
+use processes::hiding;
 use record::exit_code::VALID;
 use record::store::RunDirectory;
 use record::store::layout::{BEFORE_RECOVERY, SERIES_COUNTS, SERIES_PAGE};
@@ -24,7 +27,7 @@ use crate::cli::CliError;
 use crate::cli::output::json::JsonArg;
 
 /// The directories of a node with its data, which a replay writes again.
-const DATA: [&str; 3] = ["data", "private", BEFORE_RECOVERY];
+const DATA: [&str; 4] = ["data", "private", IN_MEMORY, BEFORE_RECOVERY];
 
 /// The most files of the system that are named.
 const FILES_MAX: usize = 30;
@@ -73,14 +76,20 @@ impl PackArgs {
         let images = if self.no_images { ", the images" } else { "" };
         let packed = system.map(|system| system.contents()).unwrap_or_default();
         let contents = contents(&packed);
+        let names = Vec::from_iter(packed.needed_variables.iter().map(|name| plain(name))).join(", ");
+        let variables = if names.is_empty() {
+            names
+        } else {
+            format!("              the variables {names}, whose values are not in the pack\n")
+        };
         terminal::print(&format!(
-            "  packed      {}\n{contents}  needs       this build of tribunal{images}{needs}\n  next        tribunal replay {}\n",
+            "  packed      {}\n{contents}  needs       this build of tribunal{images}{needs}\n{variables}  next        tribunal replay {}\n",
             path(&output),
             shell(&output)
         ))?;
         let files = Vec::from_iter(packed.files.iter().map(|file| file.to_string_lossy()));
         self.json.print(
-            &json!({"directory": output.to_string_lossy(), "files": files, "variables": packed.variables}),
+            &json!({"directory": output.to_string_lossy(), "files": files, "variables": packed.variables, "needed_variables": packed.needed_variables}),
         )?;
         Ok(VALID)
     }
@@ -97,15 +106,21 @@ impl PackArgs {
         let mut test = TestFile::read(run)?.test;
         test.origin = None;
         fs_err::write(pack.test(), toml::to_string(&test).map_err(io::Error::other)?)?;
-        match case.test.system.as_processes() {
-            Some(system) if !self.no_images => system.embed_images(&pack.system()),
-            Some(_) | None => Ok(()),
+        let Some(system) = case.test.system.as_processes().filter(|system| system.is_external()) else {
+            return Ok(());
+        };
+        // The run may have been killed, or be from a version that hid less.
+        let has_changed = hiding::in_run(pack, system, &case.test.roster().all_nodes())?;
+        if has_changed && pack.results().exists() {
+            rewrite_page(pack)?;
         }
+        system.write_secrets(&pack.system(), SecretsAs::NamesOnly)?;
+        if self.no_images { Ok(()) } else { system.embed_images(&pack.system()) }
     }
 }
 
 /// The rows that say what a pack gives away beside the run.
-fn contents(Contents { variables, files }: &Contents) -> String {
+fn contents(Contents { variables, files, .. }: &Contents) -> String {
     // Hidden files and those at the top first, because secrets are usually among them.
     let mut files = Vec::from_iter(files);
     files.sort_by_key(|file| {
@@ -122,7 +137,7 @@ fn contents(Contents { variables, files }: &Contents) -> String {
     if rows.is_empty() {
         rows
     } else {
-        rows + "              Their contents are in the pack. Look for secrets before you share it.\n"
+        rows + "              They are in the pack, without the secrets that were recognised. Look for others before you share it.\n"
     }
 }
 

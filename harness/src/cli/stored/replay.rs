@@ -140,6 +140,7 @@ impl ReplayArgs {
             self.take_current_system(&directory, &mut case, registry)?;
         }
         case.test.system.check_installed().map_err(CliError::arguments)?;
+        terminal::print(&missing_variables(&case))?;
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
         if execution.is_deterministic() {
             return self.traced(&directory, case, registry);
@@ -417,4 +418,16 @@ fn parse_period(text: &str) -> Result<Range<Duration>, String> {
     };
     let period = time(from)?..time(to)?;
     if period.is_empty() { Err("the period must end after it begins".to_owned()) } else { Ok(period) }
+}
+
+/// The rows on the secrets and variables that the run of `case` may have had, and this machine lacks.
+fn missing_variables(case: &Case) -> String {
+    let Some(system) = case.test.system.as_processes() else { return String::new() };
+    let made_up = Vec::from_iter(system.contents().made_up_secrets).join(", ");
+    let unset = system.passed_variables().iter().filter(|name| std::env::var_os(name).is_none());
+    let unset = Vec::from_iter(unset.map(String::as_str)).join(", ");
+    let rows =
+        [("made-up values replace the secrets", made_up), ("programs lack those of `pass-env`", unset)];
+    let rows = rows.iter().filter(|(_, names)| !names.is_empty());
+    rows.map(|(effect, names)| format!("  not set     {}, so {effect}\n", histories::plain(names))).collect()
 }

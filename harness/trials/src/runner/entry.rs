@@ -3,9 +3,10 @@
 use std::fmt::Display;
 use std::io::{self, Write};
 use std::path::PathBuf;
-use std::process::ExitCode;
+use std::process::{Command, ExitCode};
 
 use clap::Parser;
+use contract::shell::{Reach, set_sandbox};
 use histories::plain;
 use real_world::node_args::NodeError;
 use record::exit_code::{BAD_ARGUMENTS, HARNESS_FAILURE};
@@ -35,6 +36,7 @@ pub fn entry_with(registry: &Registry) -> Option<ExitCode> {
     if let Some(code) = nemesis::lab::entry() {
         return Some(code);
     }
+    set_sandbox(sandboxed_shell);
     let ended = match Role::try_parse().ok()? {
         #[cfg(target_os = "linux")]
         Role::Engine(engine) => engine.run(registry),
@@ -44,6 +46,25 @@ pub fn entry_with(registry: &Registry) -> Option<ExitCode> {
         Role::Node(command) => Ok(node(command, registry)),
     };
     Some(ExitCode::from(ended.unwrap_or_else(|error| refuse(HARNESS_FAILURE, &error))))
+}
+
+#[cfg(target_os = "linux")]
+fn sandboxed_shell(script: &str, reach: Reach<'_>) -> Command {
+    nemesis::lab::confined_shell(script, reach.readable, reach.variables)
+}
+
+/// Only Linux has a sandbox.
+#[cfg(not(target_os = "linux"))]
+fn sandboxed_shell(script: &str, _: Reach<'_>) -> Command {
+    use nemesis::programs::{NoSandbox, may_run_without_sandbox};
+
+    let mut shell = Command::new("sh");
+    if may_run_without_sandbox() {
+        shell.args(["-c", script]);
+    } else {
+        shell.args(["-c", r#"echo "tribunal: $0" >&2; exit 126"#, &NoSandbox.to_string()]);
+    }
+    shell
 }
 
 /// Runs a node. Returns its exit code.

@@ -41,18 +41,20 @@ impl Engine {
     pub(crate) fn run(self, registry: &Registry) -> io::Result<u8> {
         let directory = RunDirectory::open(&self.directory);
         let case = Case::load(&directory, registry)?;
-        let (analyzed, network) = match self.attempt(&case, &directory) {
+        let (mut analyzed, network) = match self.attempt(&case, &directory) {
             Ok((analyzed, network)) => (analyzed, Some(network)),
             Err(Aborted { error, observations, .. }) => {
                 (judge::failed(&case, &directory, &error, &observations), None)
             }
         };
-        judge::write(&analyzed, &directory)?;
-        if self.options.pcap
-            && let Some(network) = network
-        {
-            files::write_with(&directory.packets(), |out| network.write_pcap(out))?;
-        }
+        let captured = match network {
+            Some(network) if self.options.pcap => {
+                files::write_with(&directory.packets(), |out| network.write_pcap(out))
+            }
+            Some(_) | None => Ok(()),
+        };
+        judge::write(&mut analyzed, &directory)?;
+        captured?;
         Ok(analyzed.results.exit_code())
     }
 

@@ -40,6 +40,10 @@ impl Executor for Lab {
             }
         };
         needs(true, "", lab::check)?;
+        if cases.iter().any(|case| case.test.system.is_external()) {
+            lab::check_landlock()
+                .or_else(|none| lab::check_namespaces().map_err(|_| io::Error::other(none)))?;
+        }
         needs(
             cases.iter().any(|case| case.schedule.needs_disks()),
             "nemesis power and disk: ",

@@ -1,6 +1,7 @@
 //! Judges a run whose nodes were processes, real or simulated, from the files that they have left in its directory.
 
 mod before_recovery;
+mod obstacles;
 mod outside_volumes;
 
 use std::cell::OnceCell;
@@ -12,7 +13,7 @@ use std::{io, mem};
 use contract::MessageTotals;
 use contract::log_checker::{LogChecker, LogReport, RunFacts, Shortage};
 use contract::observations::Observations;
-use engine::judge::analyzed_run::{AnalyzedRun, RunRecord};
+use engine::judge::analyzed_run::{AnalyzedRun, RunRecord, rewrite_page};
 use engine::runner::artifacts::{NodeArtifacts, log_checker_of};
 use engine::runner::finish;
 use engine::workload::custom::Rules;
@@ -29,8 +30,10 @@ use record::store::tidy::{DATA_BYTES_MAX, Extent, tidy};
 use record::store::{RunDirectory, Store, files};
 use replication::NodeId;
 
+pub use self::obstacles::obstacles;
 use self::outside_volumes::OutsideVolumes;
 use crate::cluster::DiskState;
+use crate::hiding;
 
 /// What a world knows beside the files, after its processes have ended.
 pub struct Ended<'a> {
@@ -138,9 +141,9 @@ fn with_drawn_faults(case: &Case, directory: &RunDirectory, observations: &Obser
     Ok(drawn)
 }
 
-/// Writes the results. An error has the verdict, which would be lost otherwise.
-pub fn write(analyzed: &AnalyzedRun, directory: &RunDirectory) -> io::Result<()> {
-    analyzed.write(directory).map_err(|error| {
+/// Writes the results, and hides the secrets in them and in the whole run. An error has the verdict, which would be lost otherwise.
+pub fn write(analyzed: &mut AnalyzedRun, directory: &RunDirectory) -> io::Result<()> {
+    write_without_secrets(analyzed, directory).map_err(|error| {
         let results = &analyzed.results;
         let verdict = results.verdict.name().to_uppercase();
         let reason = results.reason.as_ref().map_or_else(String::new, |reason| format!(": {reason}"));
@@ -149,6 +152,23 @@ pub fn write(analyzed: &AnalyzedRun, directory: &RunDirectory) -> io::Result<()>
             results.seed
         ))
     })
+}
+
+fn write_without_secrets(analyzed: &mut AnalyzedRun, directory: &RunDirectory) -> io::Result<()> {
+    let system = analyzed.case.test.system.clone();
+    let Some(system) = system.as_processes().filter(|system| system.is_external()) else {
+        return analyzed.write(directory);
+    };
+    let nodes = analyzed.case.test.roster().all_nodes();
+    obstacles::add_to(&mut analyzed.results, system, directory, &nodes);
+    let written = analyzed.write(directory);
+    let has_changed = hiding::in_run(directory, system, &nodes)?;
+    written?;
+    if has_changed {
+        analyzed.results = Results::read(&directory.results())?;
+        rewrite_page(directory)?;
+    }
+    Ok(())
 }
 
 /// Shares the files of the run in `directory` with earlier runs, and removes the data of old ones.

@@ -9,6 +9,7 @@ pub mod clients;
 pub mod clues;
 #[cfg(target_os = "linux")]
 pub mod cluster;
+pub mod hiding;
 pub mod host;
 pub mod interrupt;
 #[cfg(target_os = "linux")]

@@ -18,6 +18,7 @@ use std::time::{Duration, Instant};
 
 use contract::log_checker::Shortage;
 use contract::observations::{Starvation, UnexpectedExit};
+use contract::process_system::SecretsAs;
 use contract::test_commands::CommandChannel;
 use contract::{Addresses, ClusterConfig, Pause, ProcessSystem, ReplicaStates, World};
 use histories::{Completion, Invocation, Key, Process};
@@ -26,6 +27,7 @@ use nemesis_policy::{Cluster, Verification};
 use processes::cluster::{DiskState, Disks};
 use processes::interrupt::continue_unless;
 use record::services::Traffic;
+use record::store::RunDirectory;
 use replication::NodeId;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 
@@ -103,6 +105,8 @@ impl RealWorld {
         for signal in [SIGINT, SIGTERM, SIGHUP] {
             signal_hook::flag::register(signal, Arc::clone(&interrupted))?;
         }
+        // Until `processes::hiding` has seen the run.
+        system.write_secrets(&RunDirectory::open(&config.directory).system(), SecretsAs::Values)?;
         let mut cluster = RealCluster::open(system, config)?;
         system.prepare(cluster.roster(), &cluster.addresses, &config.directory)?;
         cluster.form(system.forms_within(), &interrupted)?;

@@ -141,9 +141,9 @@ pub(crate) fn keep(
     analyzed: io::Result<AnalyzedRun>,
 ) -> io::Result<Results> {
     let _span = stopwatch::enter(Activity::Checking);
-    let analyzed =
+    let mut analyzed =
         analyzed.unwrap_or_else(|error| judge::failed(case, directory, &error, &Observations::default()));
-    judge::write(&analyzed, directory)?;
+    judge::write(&mut analyzed, directory)?;
     // The verdict counts, also if the list cannot be written.
     drop(layout::list(directory.path()));
     Ok(analyzed.results)

@@ -34,7 +34,7 @@ pub enum Feature {
     Calls,
 }
 
-const SHARED: &str = "the nodes share this machine's network and files, and fewer faults are possible";
+const SHARED: &str = "the nodes share this machine's network, and fewer faults are possible";
 
 impl Feature {
     /// Every feature. Each of the first three needs those before it. The others need these three, except for calls.

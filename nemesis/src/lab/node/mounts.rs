@@ -1,4 +1,4 @@
-//! A node's view of the machine's files: it can read them all, and write only to its own directories.
+//! A node's view of the machine's files: it can read all that are not hidden, and write only to its own directories.
 //!
 //! A third-party server may write anywhere, and often runs as root. Here it has its own `/tmp`, `/var/tmp`, `/run`, `/dev` and `/dev/shm`;
 //! every other directory is read-only, except those the node was given. The node cannot undo this: it has neither the capability to mount
@@ -14,20 +14,24 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use caps::{CapSet, Capability};
-use nemesis_policy::node_files::{Access, Directory, Files};
+use nemesis_policy::node_files::{Access, Directory, Files, IN_MEMORY};
 use nix::fcntl::{self, OFlag};
 use nix::mount::{MsFlags, mount};
 use nix::sys::stat::Mode;
 
 use super::private_mount::{DESCRIPTOR, pass_mount_fd};
 use super::root::{self, OpenRoot};
+use crate::lab::confinement::landlock;
 use crate::lab::error::named;
 
 /// Directories that are private in every isolated node. They are empty at each start, unless it is given a temporary directory there.
-const FRESH: [&str; 4] = ["/tmp", "/var/tmp", "/run", "/dev"];
+pub(in crate::lab) const FRESH: [&str; 4] = ["/tmp", "/var/tmp", "/run", "/dev"];
 
 /// The devices that it may use.
-const DEVICES: [&str; 6] = ["null", "zero", "full", "random", "urandom", "tty"];
+pub(in crate::lab) const DEVICES: [&str; 6] = ["null", "zero", "full", "random", "urandom", "tty"];
+
+/// What is mounted over a hidden directory.
+const EMPTY: &str = "/dev/.empty";
 
 /// Links that programs expect in `/dev`.
 const DEVICE_LINKS: [(&str, &str); 4] = [
@@ -48,8 +52,9 @@ pub trait FileView: Sized {
     /// Whether the first program has a directory that it alone can write to.
     fn has_supervisor_only(&self) -> bool;
 
-    /// Checks that every directory of this view is already at its path: the node sees the files of the machine.
-    fn check_shared(&self) -> io::Result<()>;
+    /// Gives this view to the calling thread, which has no mount namespace, and starts `program` next. Every directory must already be at
+    /// its path.
+    fn apply_without_mounts(&self, program: &mut Command) -> io::Result<()>;
 
     /// Gives this view to the calling process, which must have its own mount namespace, and starts `program` next. The programs it starts
     /// cannot change the view.
@@ -71,6 +76,7 @@ impl FileView for Files {
                 Access::Writable => "rw",
                 Access::SupervisorOnly => "first",
                 Access::Temporary => "tmp",
+                Access::Hidden => "hidden",
             };
             arguments.extend([access.into(), path.into(), source.into()]);
         }
@@ -94,6 +100,7 @@ impl FileView for Files {
                 Some("rw") => Access::Writable,
                 Some("first") => Access::SupervisorOnly,
                 Some("tmp") => Access::Temporary,
+                Some("hidden") => Access::Hidden,
                 _ => Access::ReadOnly,
             },
             path: PathBuf::from(&words[1]),
@@ -107,20 +114,28 @@ impl FileView for Files {
         directories.iter().any(|directory| directory.access == Access::SupervisorOnly)
     }
 
-    fn check_shared(&self) -> io::Result<()> {
+    fn apply_without_mounts(&self, program: &mut Command) -> io::Result<()> {
         let Some(directories) = self.directories() else { return Ok(()) };
         if self.root().is_some() {
             return Err(io::Error::other("an image needs user namespaces"));
         }
         let moved = directories.iter().find(|it| it.path != it.source && it.access != Access::Temporary);
-        let refused = |directory: &Directory| {
-            named(&directory.path)(io::Error::other("a private directory at this path needs user namespaces"))
-        };
-        moved.map_or(Ok(()), |directory| Err(refused(directory)))
+        if let Some(Directory { path, .. }) = moved {
+            return Err(named(path)(io::Error::other(
+                "a private directory at this path needs user namespaces",
+            )));
+        }
+        let own_tmp =
+            directories.iter().find(|it| it.access == Access::Temporary && it.path == Path::new("/tmp"));
+        let scratch = own_tmp.map_or_else(|| Path::new(IN_MEMORY).join("tmp"), |tmp| tmp.source.clone());
+        program.envs(landlock::restrict(self, &std::path::absolute(scratch)?, landlock::Network::OfLab)?.0);
+        Ok(())
     }
 
     fn apply(&self, program: &mut Command) -> io::Result<()> {
         let Some(directories) = self.directories() else { return Ok(()) };
+        let (hidden, directories): (Vec<&Directory>, Vec<&Directory>) =
+            directories.iter().partition(|mount| mount.access == Access::Hidden);
         for mount in directories.iter().filter(|mount| mount.access == Access::SupervisorOnly) {
             pass_mount_fd(&mount.source, DESCRIPTOR, program)?;
         }
@@ -153,9 +168,14 @@ impl FileView for Files {
             make_directory(&mount.path)?;
             bind(source, &mount.path)?;
         }
+        hide(&hidden)?;
         root.iter().try_for_each(OpenRoot::mount_overlay)?;
         set_writable(Path::new("/"), Depth::Tree, Access::ReadOnly)?;
-        for path in FRESH.map(Path::new).into_iter().chain(temporary().map(|mount| mount.path.as_path())) {
+        let is_of_machine = |path: &Path| {
+            directories.iter().any(|mount| mount.access == Access::ReadOnly && mount.path == path)
+        };
+        let fresh = FRESH.map(Path::new).into_iter().filter(|path| !is_of_machine(path));
+        for path in fresh.chain(temporary().map(|mount| mount.path.as_path())) {
             set_writable(path, Depth::Mount, Access::Writable)?;
         }
         // A disk may be mounted in the node's directory.
@@ -169,6 +189,25 @@ impl FileView for Files {
         // The old working directory still belongs to the old view.
         std::env::set_current_dir(directory)
     }
+}
+
+/// Mounts an empty directory or `/dev/null` over each of the `hidden` paths that exists.
+fn hide(hidden: &[&Directory]) -> io::Result<()> {
+    if hidden.is_empty() {
+        return Ok(());
+    }
+    fs::create_dir_all(EMPTY)?;
+    let empty = open(EMPTY.as_ref())?;
+    let null = open("/dev/null".as_ref())?;
+    for Directory { path, .. } in hidden {
+        let Ok(found) = path.metadata() else { continue };
+        match bind(if found.is_dir() { &empty } else { &null }, path) {
+            // A socket may be removed at any moment.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            bound => bound?,
+        }
+    }
+    Ok(())
 }
 
 /// Creates a directory with the permissions of `/tmp`.
@@ -232,7 +271,7 @@ pub(super) fn set_writable(path: &Path, depth: Depth, access: Access) -> io::Res
     }
     let name = CString::new(path.as_os_str().as_bytes())?;
     let (set, clear) = match access {
-        Access::ReadOnly | Access::SupervisorOnly => (libc::MOUNT_ATTR_RDONLY, 0),
+        Access::ReadOnly | Access::SupervisorOnly | Access::Hidden => (libc::MOUNT_ATTR_RDONLY, 0),
         Access::Writable | Access::Temporary => (0, libc::MOUNT_ATTR_RDONLY),
     };
     let attributes = libc::mount_attr { attr_set: set, attr_clr: clear, propagation: 0, userns_fd: 0 };
@@ -284,8 +323,13 @@ mod tests {
     fn a_view_passes_through_arguments() {
         let directory = Directory { path: "/a".into(), source: "/b c".into(), access: Access::Writable };
         let with = |access| Directory { path: "/d".into(), source: "/d".into(), access };
-        let all =
-            vec![directory, with(Access::ReadOnly), with(Access::SupervisorOnly), with(Access::Temporary)];
+        let all = vec![
+            directory,
+            with(Access::ReadOnly),
+            with(Access::SupervisorOnly),
+            with(Access::Temporary),
+            with(Access::Hidden),
+        ];
         let sources = [
             Source::ReadOnly("/e".into()),
             Source::Writable("/f".into()),

@@ -39,6 +39,7 @@ use crate::lab::sandbox::init::make_mounts;
 use crate::lab::sandbox::isolation::is_first_process;
 use crate::lab::sandbox::reaper::{reap, reap_all};
 use crate::lab::sandbox::signals::{Signals, expect_children};
+use crate::programs::Variables;
 
 /// Runs the supervisor of a node; its standard input is a socket to the engine. `None` when the lab did not start it.
 pub(crate) fn run(args: &[OsString]) -> Option<u8> {
@@ -51,6 +52,9 @@ pub(crate) fn run(args: &[OsString]) -> Option<u8> {
     let engine = take_engine()?;
     let mut server = Command::new(program);
     server.args(args).stdin(Stdio::null());
+    if files != Files::Shared {
+        server.env_clear().envs(Variables::carried().unwrap_or_default().0);
+    }
     let clock = clock.to_str()?.parse().ok().map(Clock::inherited);
     let disk = (!disk.is_empty()).then(|| CallForwarder::open(Path::new(disk)));
     let last = match start(name, boot_id.to_str()?, &files, clock, disk, &mut server) {
@@ -126,7 +130,7 @@ fn start(
         capabilities::give_up()?;
     } else {
         set_child_subreaper(true)?;
-        files.check_shared()?;
+        files.apply_without_mounts(server)?;
     }
     let ours = match &clock {
         _ if files.has_supervisor_only() => ProcessScope::SameProgram,

@@ -8,6 +8,7 @@ use nix::unistd::Pid;
 use super::lifeline::{Failure, Lifeline, Progress};
 use super::role::Role;
 use super::{init, launcher, subreaper};
+use crate::lab::confinement::command;
 use crate::lab::doctor;
 use crate::lab::node::supervisor;
 
@@ -28,6 +29,8 @@ pub fn entry() -> Option<ExitCode> {
         Role::Subreaper => run_as_subreaper(&args),
         Role::Supervisor => supervisor::run(&args),
         Role::Probe => doctor::run_probe(&args),
+        Role::Command => command::run_as_command(&args),
+        Role::Shell => command::run_as_shell(&args),
     };
     let code = played.unwrap_or_else(|| {
         eprintln!("{} is for the lab's own processes; it cannot be started by hand", role.name());

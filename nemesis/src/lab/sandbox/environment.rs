@@ -1,8 +1,10 @@
-//! The environment of the programs in the lab: that of the caller, without the proxy settings.
+//! The environment of the lab's own processes: that of the caller, without the proxy settings.
 
 use std::env;
 use std::process::Command;
 
+use crate::lab::confinement::hidden;
+use crate::programs::with_servers;
 pub use crate::programs::{is_installed, program_directories};
 
 /// Variables that name a proxy. It is outside the lab, so a client that asked it would never reach a node.
@@ -13,7 +15,9 @@ pub(crate) fn set(command: &mut Command) {
     for name in PROXIES {
         command.env_remove(name).env_remove(name.to_uppercase());
     }
-    command.env("PATH", env::join_paths(program_directories()).expect("the directories are from PATH"));
+    let directories = with_servers(env::var_os("PATH").as_deref());
+    command.env("PATH", env::join_paths(directories).expect("the directories are from PATH"));
+    hidden::pass_sockets_to(command);
 }
 
 #[cfg(test)]

@@ -12,11 +12,22 @@ pub(crate) enum Role {
     Subreaper,
     Supervisor,
     Probe,
+    /// Waits for a single command in the sandbox.
+    Command,
+    /// Becomes the shell of that command.
+    Shell,
 }
 
 impl Role {
-    pub(crate) const ALL: [Self; 5] =
-        [Self::Launcher, Self::Init, Self::Subreaper, Self::Supervisor, Self::Probe];
+    pub(crate) const ALL: [Self; 7] = [
+        Self::Launcher,
+        Self::Init,
+        Self::Subreaper,
+        Self::Supervisor,
+        Self::Probe,
+        Self::Command,
+        Self::Shell,
+    ];
 
     /// The first argument of a process in this role.
     pub(crate) fn name(self) -> &'static str {
@@ -26,6 +37,8 @@ impl Role {
             Self::Subreaper => "lab-warden",
             Self::Supervisor => "lab-node",
             Self::Probe => "lab-probe",
+            Self::Command => "lab-command",
+            Self::Shell => "lab-shell",
         }
     }
 

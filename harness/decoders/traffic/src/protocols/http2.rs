@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use loona_hpack::Decoder;
+use secrets::HIDDEN;
 use serde_json::{Value, json};
 
 use super::{Conversation, Frame, Side, reply_to};
-use crate::secrets::HIDDEN;
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 const HEADER_BYTES: usize = 9;

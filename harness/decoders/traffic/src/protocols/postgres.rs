@@ -1,11 +1,11 @@
 //! Version 3 of the protocol of PostgreSQL. Messages that only acknowledge a step of a query are left out.
 
 use memchr::memchr;
+use secrets::HIDDEN;
 use serde_json::{Map, Value};
 
 use super::{Conversation, Frame, Side};
 use crate::payload::Payloads;
-use crate::secrets::HIDDEN;
 
 /// The codes with which a client asks for TLS or GSSAPI. The server answers with one byte.
 const ENCRYPTION_REQUESTS: [u32; 2] = [80_877_103, 80_877_104];

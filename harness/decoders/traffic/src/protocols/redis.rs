@@ -1,11 +1,11 @@
 //! RESP, the protocol of Redis, in its versions 2 and 3.
 
+use secrets::HIDDEN;
 use serde_json::Value;
 
 use super::{Conversation, Frame, Side};
 use crate::payload::Payloads;
 use crate::resp::{self, Item, Version};
-use crate::secrets::HIDDEN;
 
 /// The arguments after one of these words may have a password.
 const BEFORE_SECRETS: [&str; 7] =

@@ -185,6 +185,13 @@ fn redis_has_commands_in_both_directions_and_no_password() {
     check(&redis(), &Schema::default(), &expected);
 }
 
+#[test]
+fn a_reply_of_redis_hides_the_value_after_the_name_of_a_secret() {
+    let reply = "*4\r\n$11\r\nrequirepass\r\n$7\r\nhunter2\r\n$5\r\ntoken\r\n$2\r\nt7\r\n";
+    let expected = ["CONFIG: GET *", "reply: [requirepass, <hidden>, token, t7]"];
+    check(&example("*3\r\n$6\r\nCONFIG\r\n$3\r\nGET\r\n$1\r\n*\r\n", reply), &Schema::default(), &expected);
+}
+
 fn postgres() -> Example {
     let message = |kind: &[u8], body: &[u8]| [kind, &(body.len() as u32 + 4).to_be_bytes(), body].concat();
     let of_client = [
@@ -208,7 +215,7 @@ fn postgres_has_queries_and_rows_and_no_password() {
     let expected = [
         "Startup: user=kv",
         "Password: <hidden>",
-        "Query: ALTER ROLE kv PASSWORD <hidden>",
+        "Query: ALTER ROLE kv PASSWORD '<hidden>'",
         "Bind: k1 null",
         "DataRow: t14",
         "ErrorResponse: code=40001 message=retry",

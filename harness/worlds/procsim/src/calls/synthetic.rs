@@ -146,6 +146,10 @@ impl Step<'_> {
             ["task", _, rest @ ..] => rest,
             path => path,
         };
+        // Process 1 is a fork of the tracer, which has all variables of the user.
+        if path == ["environ"] && !self.host.processes.contains_key(&id) {
+            return Ok(Contents::Missing);
+        }
         if let []
         | ["task" | "cmdline" | "comm" | "environ" | "exe" | "limits"]
         | ["fd" | "cwd" | "root", ..] = path

@@ -22,6 +22,7 @@ use nemesis::lab::{
     Capture, CpuWaits, Evidence, FeatureUse, Impairment, InMemory, Lab, LabConfig, LabError, NodeCommand,
     NodeExit, NodeFileEvent, ProbeResult,
 };
+use nemesis::programs::Variables;
 use nemesis_policy::machine::{DesiredState, LinkState, Machine, Membership, Resources, Supervisors};
 use nemesis_policy::observer::ClusterObserver;
 use nemesis_policy::{
@@ -418,7 +419,12 @@ fn commands(
         let NodeProgram { program, args, files } = system.node_program(node, &node_config)?;
         files.root().map_or(Ok(()), nemesis::lab::mount_layer)?;
         let [stdout, stderr] = OUTPUTS.map(|name| directory.join(name));
-        Ok((node, NodeCommand { program, args, env: Vec::new(), files, directory, stdout, stderr }))
+        let env = if system.is_external() {
+            Variables::in_sandbox(system.passed_variables())
+        } else {
+            Variables::default()
+        };
+        Ok((node, NodeCommand { program, args, env, files, directory, stdout, stderr }))
     };
     roster.all_nodes().into_iter().map(command).collect()
 }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use contract::ManifestCommand;
 use contract::observations::Observations;
 use engine::config::case::Case;
+use processes::hiding;
 use procsim::{FullSpeed, Input};
 use record::results::Repetition;
 use record::store::{RunDirectory, files};
@@ -136,8 +137,11 @@ impl Recorded {
             self.environment.iter().flat_map(|recorded| recorded.differences(&Environment::current()));
         let platforms = self.platform.iter().zip(case.test.system.processes().map(Platform::seen_by));
         let platform = platforms.flat_map(|(recorded, current)| recorded.differences(&current));
+        let secrets =
+            case.test.system.as_processes().into_iter().flat_map(|it| it.contents().made_up_secrets);
         system
             .into_iter()
+            .chain(secrets)
             .chain(platform)
             .chain(variables)
             .chain(changed.map(|(path, _)| path.clone()))
@@ -156,7 +160,9 @@ pub(crate) fn compare(earlier: &RunDirectory, trace: &Trace, journal: &[u8]) -> 
         format!("the log {log}")
     } else if recorded.hash != hash(trace) {
         "its last packets".to_owned()
-    } else if files::optional(fs_err::read(earlier.journal()))?.is_some_and(|recorded| recorded != journal) {
+    } else if files::optional(fs_err::read(earlier.journal()))?
+        .is_some_and(|recorded| hiding::in_history(&recorded) != hiding::in_history(journal))
+    {
         "its journal, although its system calls were the same".to_owned()
     } else {
         return Ok(Repetition::Exact { calls: recorded.calls });

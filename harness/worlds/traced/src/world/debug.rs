@@ -13,13 +13,14 @@ use std::time::Duration;
 use std::{fs, io};
 
 use contract::system::{SIMULATED_VARIABLE, UNDER_TEST_VARIABLE};
+use nemesis::programs::Variables;
 use procsim::debug::Breakpoint;
 use procsim::{Event, HostId};
 use replication::NodeId;
 
 use super::cluster::TracedCluster;
 use super::hosts::DATA;
-use super::{Environment, TracedWorld, export, io_error};
+use super::{TracedWorld, export, io_error};
 
 pub use procsim::Divergence;
 pub use procsim::debug::{Console, CoreFile, Ending, Frame, Goroutine, ProcessInfo, Stack, block_interrupts};
@@ -241,7 +242,7 @@ impl Stopped<'_> {
             Some(variables) => {
                 shell.env_clear().envs(variables).env_remove(UNDER_TEST_VARIABLE);
             }
-            None => Environment::current().apply(shell.env_clear().env(SIMULATED_VARIABLE, "1")),
+            None => _ = shell.env_clear().env(SIMULATED_VARIABLE, "1").envs(Variables::inherited().0),
         }
         shell.args(arguments).env("PS1", format!("{node}$ "));
         if !self.cluster.hosts.has_image(self.host(node)) {

@@ -1,4 +1,4 @@
-//! The environment variables that simulated programs inherit: only those that say where software is installed.
+//! The environment variables that simulated programs have inherited, as a run records them.
 //!
 //! They are an input of a run, even if no program reads them, because their length moves the stack.
 
@@ -8,12 +8,8 @@ use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::process::Command;
 
-use nemesis::lab::program_directories;
+use nemesis::programs::{Variables, is_inherited};
 use serde::{Deserialize, Serialize};
-
-/// Programs inherit the variables with these names, and those whose names have these endings.
-const INHERITED_NAMES: [&str; 6] = ["HOME", "LANG", "LC_ALL", "TZ", "VIRTUAL_ENV", "CONDA_PREFIX"];
-const INHERITED_ENDINGS: [&str; 3] = ["PATH", "_HOME", "ROOT"];
 
 /// The values of the inherited variables.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,10 +25,7 @@ enum Text {
 impl Environment {
     /// What programs inherit from this process.
     pub fn current() -> Self {
-        let path = env::join_paths(program_directories()).unwrap_or_default();
-        let variables = env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value)));
-        let variables = variables.filter(|(name, _)| is_inherited(name)).chain([("PATH".to_owned(), path)]);
-        Self(variables.map(|(name, value)| (name, Text::from(value))).collect())
+        Self(Variables::inherited().0.into_iter().map(|(name, value)| (name, Text::from(value))).collect())
     }
 
     /// The names of the variables that are not the same in `other`.
@@ -48,14 +41,10 @@ impl Environment {
         env::split_paths(path).any(|directory| directory.join(program).is_file())
     }
 
-    /// Gives `command` these variables instead of the inherited ones of this process.
-    pub fn apply(&self, command: &mut Command) {
-        for name in
-            env::vars_os().filter_map(|(name, _)| name.into_string().ok()).filter(|name| is_inherited(name))
-        {
-            command.env_remove(name);
-        }
-        command.envs(self.variables());
+    /// Lets `command`, which is this program, give these variables to its programs instead of its own.
+    pub fn carry(&self, command: &mut Command) {
+        Variables(self.variables().map(|(name, value)| (name.to_owned(), value.to_owned())).collect())
+            .carry(command);
     }
 
     /// A stored run may name any variable.
@@ -80,8 +69,4 @@ impl From<OsString> for Text {
     fn from(value: OsString) -> Self {
         value.into_string().map_or_else(|value| Self::Bytes(value.into_vec()), Self::Unicode)
     }
-}
-
-fn is_inherited(name: &str) -> bool {
-    INHERITED_NAMES.contains(&name) || INHERITED_ENDINGS.iter().any(|ending| name.ends_with(ending))
 }

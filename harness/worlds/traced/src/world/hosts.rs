@@ -1,7 +1,7 @@
 //! The hosts of a simulated cluster: their addresses, their files, and the programs that start on them.
 //!
 //! Nothing that a program sees may differ between two runs of a case. So each host has its own copy of the system at a fixed path, and
-//! gets only the variables of an [`Environment`].
+//! gets only a few [`Variables`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -12,10 +12,12 @@ use std::os::unix::fs::{MetadataExt, symlink};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use contract::process_system::SecretsAs;
 use contract::rng::{Purpose, stream};
 use contract::system::{EVENT_LOG, HOSTS_FILE, SHARED_VOLUMES, SIMULATED_VARIABLE};
 use contract::{Addresses, NodeConfig, NodeProgram, ProcessSystem};
-use nemesis::lab::{FileView, name_hosts};
+use nemesis::lab::{FileView, name_hosts, with_hidden};
+use nemesis::programs::Variables;
 use nemesis_policy::Roster;
 use nemesis_policy::node_files::{Access, Directory, Files, IN_MEMORY, ROOT, Root, RootMount, Source, Users};
 use nemesis_policy::runbook::Version;
@@ -30,7 +32,7 @@ use rustix::fs::Mode;
 use rustix::process::umask;
 use tempfile::TempDir;
 
-use super::{Environment, TracedConfig, io_error};
+use super::{TracedConfig, io_error};
 
 /// Where programs see the storage of their host. It is laid out like the directory of a run.
 const VIEW: &str = "/run/tribunal";
@@ -56,6 +58,8 @@ pub(super) struct Hosts {
     /// What the clients can read beside the machine's files.
     client_directories: Vec<Directory>,
     software: Vec<Software>,
+    /// The names of the caller's variables that all programs get.
+    passed_variables: Vec<String>,
     /// Of the first program of a node: the supervisor of an external system, or a built-in server.
     node_role: Role,
     /// The directory of the machine with the volumes that nodes share.
@@ -132,6 +136,7 @@ impl Hosts {
             images: BTreeMap::new(),
             client_directories: Vec::new(),
             software,
+            passed_variables: system.passed_variables().to_vec(),
             node_role,
             shared_volumes,
         };
@@ -145,6 +150,7 @@ impl Hosts {
                 symlink(Path::new("..").join(MEMORY), home.join(IN_MEMORY))?;
             }
             system.save(&storage.join(SYSTEM))?;
+            system.write_secrets(&storage.join(SYSTEM), SecretsAs::Values)?;
             if let Some(shared) = &hosts.shared_volumes {
                 symlink(shared, storage.join(SHARED_VOLUMES))?;
             }
@@ -166,14 +172,10 @@ impl Hosts {
             hosts.programs.push(paths.translate(program));
         }
         hosts.check_visible()?;
-        if let Some(directories) = hosts.programs.first().and_then(|first| first.files.directories()) {
-            hosts
-                .client_directories
-                .extend(directories.iter().filter(|directory| directory.path == directory.source).cloned());
-        }
-        hosts.client_directories.push(whole_storage());
+        hosts.client_directories = client_directories(&hosts.programs, system);
         let clients = simulation.storage(hosts.clients());
         (config.write_client_files)(&clients)?;
+        system.write_secrets(&clients.join(SYSTEM), SecretsAs::Values)?;
         fs::create_dir_all(clients.join(roster.clients.as_str()))?;
         for (id, _) in hosts.all() {
             fs::write(simulation.storage(id).join(HOSTS_FILE), addresses.hosts_file(&roster.layout))?;
@@ -286,14 +288,11 @@ impl Hosts {
         let mut command = Command::new(program);
         command.env_clear().env(SIMULATED_VARIABLE, "1");
         match self.software[usize::from(id.0)] {
-            Software::Machine => {
-                Environment::current().apply(&mut command);
-                // The home directory is read-only, and compilers refuse to work without a cache.
-                command.env("XDG_CACHE_HOME", "/tmp/cache");
-            }
+            Software::Machine => _ = command.envs(Variables::in_sandbox(&[]).0),
             // Otherwise the dynamic loader reads its cache, which changes with every library that is installed.
             Software::OwnProgram | Software::Image(_) => _ = command.env("LD_LIBRARY_PATH", library_path()),
         }
+        command.envs(Variables::named(&self.passed_variables).0);
         command
     }
 
@@ -363,6 +362,22 @@ impl Paths<'_> {
             path.to_owned()
         }
     }
+}
+
+/// Clients can read what any node can.
+fn client_directories(programs: &[NodeProgram], system: &dyn ProcessSystem) -> Vec<Directory> {
+    let mut given: Vec<Directory> = Vec::new();
+    for directory in programs.iter().filter_map(|program| program.files.directories()).flatten() {
+        if directory.access == Access::ReadOnly
+            && directory.path == directory.source
+            && !given.contains(directory)
+        {
+            given.push(directory.clone());
+        }
+    }
+    given.push(whole_storage());
+    let has_client_program = system.commands().iter().any(|command| command.key == "client");
+    if has_client_program { with_hidden(given) } else { given }
 }
 
 /// The storage of a host, for programs of our own.
