@@ -9,6 +9,11 @@ use crate::home::{Ended, Home, contains};
 
 /// Calls the program in `home`, and interrupts it once it prints a line with `begun`. Checks the exit code, and returns everything it printed.
 fn interrupted(home: &Home, line: &str, begun: &str) -> String {
+    interrupted_when(home, line, |text| text.contains(begun))
+}
+
+/// The same as soon as its output so far shows that it `has_begun`.
+fn interrupted_when(home: &Home, line: &str, has_begun: impl Fn(&str) -> bool) -> String {
     let mut command = Command::new("sh");
     // A command that does not end fails its test; it must not hold up all others.
     let limited = r#"exec timeout --foreground --signal KILL 300 "$0" "$@" 2>&1"#;
@@ -17,7 +22,7 @@ fn interrupted(home: &Home, line: &str, begun: &str) -> String {
     let mut running = command.spawn().expect("the program can be started");
     let mut out = BufReader::new(running.stdout.take().expect("it is piped"));
     let mut text = String::new();
-    while !text.contains(begun) {
+    while !has_begun(&text) {
         let read = out.read_line(&mut text).expect("the program writes text");
         assert_ne!(read, 0, "{line} ended early: {text}");
     }
@@ -63,7 +68,10 @@ fn a_check_is_interrupted_while_it_reads() {
 #[ignore = "long"]
 fn an_interrupted_campaign_keeps_the_searches_so_far() {
     let line = "campaign --flaws --system pb --repetitions 1000 --progress plain";
-    let out = interrupted(&Home::new(), line, "searches for flaws");
+    // On a busy machine, the first line of progress comes before any search has ended.
+    let has_a_search_ended =
+        |text: &str| text.split("searches for flaws ").skip(1).any(|count| !count.starts_with('0'));
+    let out = interrupted_when(&Home::new(), line, has_a_search_ended);
     contains(&out, &["interrupted\n", "The same command continues", "flaws caught"]);
 }
 
