@@ -81,8 +81,14 @@ runs:
       with:
         path: store/findings.json
         key: ${{ steps.findings.outputs.cache-primary-key }}
-    - name: Keep failing runs
+    - name: Remove runs that were killed before their secrets were hidden
+      id: filter
       if: always()
+      shell: bash
+      run: |
+        [ ! -d store ] || find store -name secrets-not-hidden -printf '%h\0' | xargs -0 rm -rf
+    - name: Keep failing runs
+      if: always() && steps.filter.outcome == 'success'
       uses: actions/upload-artifact@v4
       with:
         # Two artifacts of a workflow cannot have the same name.

@@ -41,8 +41,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 /// The program's own error is on the terminal, and names the path or the variable.
-const SANDBOX_ADVICE: &str =
-    "it can write only to /tmp, and needs its files in `include` (tribunal help sandbox)";
+const SANDBOX_ADVICE: &str = "if a file was the cause: it can write only to /tmp, and needs its files in `include` (tribunal help sandbox)";
 
 /// A program that answers each line with a line.
 #[derive(Debug)]

@@ -45,9 +45,6 @@ pub(crate) use self::entry_nodes::EntryNodes;
 pub(crate) use self::pool::Pool;
 pub use self::warm_up::{is_client_bug, reason};
 
-/// The directory beside the manifest in which each client program has its log.
-pub(crate) const CLIENT_LOGS: &str = "clients";
-
 /// Longest time until a program has read a request, its start included.
 const READ_TIMEOUT: Duration = Duration::from_secs(31);
 

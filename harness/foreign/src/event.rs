@@ -101,6 +101,14 @@ pub enum Event {
     },
 }
 
+impl Event {
+    /// Whether a check compares its text with other text. Its secrets are then hidden only after the verdict, because all hidden ones
+    /// are equal.
+    const fn is_compared(&self) -> bool {
+        matches!(self, Self::Reported(_) | Self::Decided { .. } | Self::Logged(_))
+    }
+}
+
 /// An event log that is being written.
 #[derive(Debug)]
 pub struct EventLog {
@@ -191,11 +199,18 @@ impl EventLog {
         let wall = u64::try_from(wall.as_nanos()).unwrap_or(u64::MAX);
         let mut lines = Vec::new();
         for event in events {
+            let is_compared = event.is_compared();
             let line = EventLine { t, wall, node: self.node, incarnation: self.incarnation, event };
-            serde_json::to_writer(&mut lines, &line)?;
+            let line = serde_json::to_vec(&line)?;
+            if is_compared {
+                lines.extend_from_slice(&line);
+            } else {
+                // The identity of a failure masks digits, after which no filter would recognise a secret in it.
+                lines.extend_from_slice(&secrets::hide_in_bytes(&line, secrets::Scope::KnownValues));
+            }
             lines.push(b'\n');
         }
-        self.file.write_all(&secrets::hide_in_bytes(&lines, secrets::Scope::KnownValues))
+        self.file.write_all(&lines)
     }
 }
 

@@ -24,7 +24,6 @@ use traffic::Schema;
 use self::mounted::Mounted;
 use self::secrets::Secrets;
 use crate::Manifest;
-use crate::client::CLIENT_LOGS;
 use crate::compose::{self, Converted};
 use crate::image::{Builds, Images};
 use crate::manifest::{CommandLine, Service};
@@ -127,12 +126,7 @@ impl Package {
     fn register_secrets(&self) {
         self.secrets.register();
         for (name, value) in Variables::named(&self.manifest.pass_env).0 {
-            let value = value.to_string_lossy();
-            if ::secrets::has_secret_value(&name, &value) || ::secrets::looks_random(&value) {
-                ::secrets::register([&*value]);
-            } else {
-                ::secrets::register(::secrets::secrets_in(&value));
-            }
+            ::secrets::register_variable(&name, &value.to_string_lossy());
         }
     }
 
@@ -148,8 +142,8 @@ impl Package {
             .map_err(|error| refuse(error.to_string()))?;
         // The whole directory may be included, also that of a run.
         let is_of_system = |file: &PathBuf| {
-            let is_client_log =
-                file.parent() == Some(CLIENT_LOGS.as_ref()) && file.extension() == Some("log".as_ref());
+            let is_client_log = file.parent() == Some(record::store::layout::CLIENTS.as_ref())
+                && file.extension() == Some("log".as_ref());
             !is_client_log && directory.join(file) != path
         };
         let mut files: BTreeMap<_, _> = found

@@ -289,6 +289,11 @@ impl RunDirectory {
         self.node(node).join("events.jsonl")
     }
 
+    /// The file that exists while the run may have secrets in its logs, its data and its copy of the system.
+    pub fn unfiltered_mark(&self) -> PathBuf {
+        self.path.join(layout::UNFILTERED)
+    }
+
     /// Creates the file for the journal. From then on the run counts as going on.
     pub fn create_journal(&self) -> io::Result<BufWriter<File>> {
         Ok(BufWriter::new(File::create_new(self.journal())?))

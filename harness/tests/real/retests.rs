@@ -14,6 +14,7 @@ pub(crate) const TESTS: &[Test] = &[
     Test::long("a_retest_follows_what_the_manifest_promises_today", changed_promise),
     Test::long("a_retest_keeps_the_rate_that_it_has_measured_on_the_old_build", kept_rate),
     Test::long("another_failure_ends_a_retest_before_the_old_build_is_measured", early_other_failure),
+    Test::long("a_failure_that_ends_the_retest_of_another_build_is_a_finding", failure_of_other_build),
     Test::long("a_failure_is_a_finding_from_the_moment_at_which_it_is_announced", announced_failure),
     Test::long("a_retest_without_time_says_that_the_time_ran_out", out_of_time),
     Test::long("an_exit_with_a_random_name_is_one_finding", random_name),
@@ -84,6 +85,16 @@ fn early_other_failure() {
     describe(&workdir, "kv.toml", "[ -e started ] && exit 3; touch started", "");
     workdir.call("retest").exits(1).says(&["ANOTHER FAILURE", "1 of 2 attempts before, and in 0 of 6 now"]);
     workdir.call("findings").exits(0).says(&["alarm-", "departed-"]);
+}
+
+fn failure_of_other_build() {
+    let workdir = with_finding(SECOND_START_FAILS, "", KILL);
+    describe(&workdir, "other.toml", "[ -e started ] && exit 3; touch started", "");
+    workdir
+        .call("retest --system other.toml")
+        .exits(1)
+        .says(&["ANOTHER FAILURE", "tribunal findings departed-"]);
+    workdir.call("findings").exits(0).says(&["departed-"]);
 }
 
 /// The search is killed, so it has no chance to write anything after its announcement.

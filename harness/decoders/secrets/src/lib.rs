@@ -16,7 +16,7 @@ use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::{PoisonError, RwLock};
 
-pub use self::names::{Sensitivity, has_secret_value, is_secret_field, looks_random};
+pub use self::names::{Sensitivity, has_secret_value, is_env_file, is_secret_field, looks_random};
 pub use self::patterns::secrets_in;
 use self::values::KnownValues;
 pub use self::values::{FRAGMENT_BYTES, json_escaped};
@@ -39,6 +39,15 @@ pub enum Scope {
 /// Hides these `values` from now on.
 pub fn register<'a>(values: impl IntoIterator<Item = &'a str>) {
     KNOWN.write().unwrap_or_else(PoisonError::into_inner).extend(values);
+}
+
+/// Hides the `value` of the variable `name` from now on if it may be a secret, or else the secrets within it.
+pub fn register_variable(name: &str, value: &str) {
+    if has_secret_value(name, value) || looks_random(value) {
+        register([value]);
+    } else {
+        register(secrets_in(value));
+    }
 }
 
 pub fn has_known_values() -> bool {

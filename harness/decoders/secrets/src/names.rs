@@ -1,5 +1,7 @@
 //! Tells from the name of a field or a variable, and from the look of its value, whether that is a secret.
 
+use std::path::Path;
+
 /// A name that ends with one of these has a secret. Names are compared in lower case, without `_`, `-` and `.`.
 const SECRET_ENDINGS: [&str; 26] = [
     "password",
@@ -83,6 +85,12 @@ pub fn is_secret_field(name: &str, value: &str) -> bool {
 pub fn has_secret_value(name: &str, value: &str) -> bool {
     let is_key = name.to_ascii_lowercase().rsplit(is_separator).next() == Some("key");
     is_distinctive(value) && (is_secret_field(name, value) || (is_key && looks_random(value)))
+}
+
+/// Whether `path` is called like a file of variables: `.env`, `.env.local` or `db.env`.
+pub fn is_env_file(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    name.starts_with(".env.") || name.ends_with(".env")
 }
 
 /// Whether `value` seems to be generated, and is no number, word, path or URL.

@@ -5,6 +5,7 @@
 mod amount;
 mod answered;
 mod code;
+mod copy;
 mod file;
 mod generator;
 mod generator_program;
@@ -31,6 +32,7 @@ use histories::{ModelName, plain};
 use nemesis_policy::{UnknownName, toml_error};
 use serde::{Deserialize, Serialize};
 
+use self::copy::Origin;
 use self::kafka::Sizes;
 use crate::workload::mix::{self, Mix, MixGenerator};
 use crate::workload::register::REGISTER;
@@ -87,6 +89,7 @@ struct Source {
     file: File,
     /// The files beside it that its programs need.
     needed: Vec<PathBuf>,
+    origin: Origin,
     /// Takes the place of the file's operations and rules.
     code: Option<Box<dyn WorkloadCode>>,
 }
@@ -97,6 +100,12 @@ impl CustomWorkload {
     /// # Errors
     /// When it cannot be read, or has an error; the message names the line.
     pub fn load(path: &Path) -> Result<Self, ManifestError> {
+        let source = Self::read(path)?.with_secrets_of_original();
+        source.register_secrets();
+        Ok(Self(Arc::new(source)))
+    }
+
+    fn read(path: &Path) -> Result<Source, ManifestError> {
         let name = path.display().to_string();
         let refused = |message| ManifestError { file: name.clone(), line: None, message };
         let unreadable = |error: io::Error| refused(format!("cannot be read: {error}"));
@@ -106,7 +115,7 @@ impl CustomWorkload {
         let directory = path.parent().unwrap_or(Path::new("/"));
         let needed = contract::program_files::needed_files(file.commands(), &file.include, directory)
             .map_err(|error| refused(error.to_string()))?;
-        Ok(Self(Arc::new(Source { path, text, file, needed, code: None })))
+        Ok(Source { path, text, file, needed, origin: Origin::Itself, code: None })
     }
 
     /// The shipped workload called `name`, without writing a file.
@@ -128,7 +137,14 @@ impl CustomWorkload {
     /// The workload whose file at `path` had this `text`, without the files beside it.
     pub(crate) fn of_text(path: &Path, text: String) -> Result<Self, ManifestError> {
         let file = File::parse(&path.display().to_string(), &text)?;
-        Ok(Self(Arc::new(Source { path: path.to_owned(), text, file, needed: Vec::new(), code: None })))
+        Ok(Self(Arc::new(Source {
+            path: path.to_owned(),
+            text,
+            file,
+            needed: Vec::new(),
+            origin: Origin::Itself,
+            code: None,
+        })))
     }
 
     /// The workload called `name` that `code` generates and judges. Every client does the operations `last` at the end.
@@ -138,6 +154,7 @@ impl CustomWorkload {
             text: "# This workload is written in Rust. Only the test that made this run can repeat or judge it.\n".to_owned(),
             file: File::with_only(last),
             needed: Vec::new(),
+            origin: Origin::Itself,
             code: Some(Box::new(code)),
         }))
     }
@@ -186,24 +203,7 @@ impl CustomWorkload {
 
     /// The directory in which its commands run.
     pub fn directory(&self) -> &Path {
-        self.0.path.parent().unwrap_or(Path::new("/"))
-    }
-
-    /// Writes the file, and those that its programs need, to `directory`. Returns the copy.
-    ///
-    /// # Errors
-    /// When a file cannot be read or written.
-    pub fn save(&self, directory: &Path) -> io::Result<Self> {
-        Self::load(&self.copy_to(directory)?).map_err(io::Error::other)
-    }
-
-    /// The same without loading the copy. Returns its path.
-    pub(crate) fn copy_to(&self, directory: &Path) -> io::Result<PathBuf> {
-        fs_err::create_dir_all(directory)?;
-        contract::program_files::copy(&self.0.needed, self.directory(), directory)?;
-        let path = directory.join(self.0.path.file_name().unwrap_or_default());
-        fs_err::write(&path, &self.0.text)?;
-        Ok(path)
+        self.0.directory()
     }
 }
 

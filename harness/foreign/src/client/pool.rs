@@ -17,7 +17,6 @@ use nemesis::programs::Variables;
 use replication::NodeId;
 use tokio::time::Instant;
 
-use super::CLIENT_LOGS;
 use super::answer::is_success;
 use super::hangs::Hangs;
 use super::node_addresses::NodeAddresses;
@@ -140,7 +139,7 @@ impl Pool {
         let command =
             self.manifest.client_command().ok_or_else(|| io::Error::other("there is no `client`"))?;
         let command = Template::new(&self.manifest, node, &self.addresses.all()).fill(command);
-        let logs = self.directory.join(CLIENT_LOGS);
+        let logs = self.directory.join(record::store::layout::CLIENTS);
         fs::create_dir_all(&logs)?;
         *started += 1;
         let mut shell = shell(&command, &self.directory);

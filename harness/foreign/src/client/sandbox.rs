@@ -16,7 +16,7 @@ pub(super) fn enter(manifest: &Manifest, directory: &Path) -> io::Result<Variabl
 
     let readable = manifest.readable().map(|path| Directory::at(path, Access::ReadOnly));
     let given = readable.chain([Directory::at(directory, Access::Writable)]).collect();
-    let scratch = directory.with_file_name(super::CLIENT_LOGS).join(IN_MEMORY);
+    let scratch = directory.with_file_name(record::store::layout::CLIENTS).join(IN_MEMORY);
     let mut variables = Variables::in_sandbox(&manifest.pass_env);
     variables.0.extend(confine_thread(&Files::Isolated(with_hidden(given)), &scratch)?.0);
     Ok(variables)

@@ -23,7 +23,7 @@ use record::services::ServiceNodes;
 use replication::NodeId;
 
 use super::{ExternalSystem, obstacles};
-use crate::client::{BuiltinClients, CLIENT_LOGS, EntryNodes, ExternalClients, Pool, Servers};
+use crate::client::{BuiltinClients, EntryNodes, ExternalClients, Pool, Servers};
 use crate::log_checker::ExternalLogChecker;
 #[cfg(feature = "maelstrom")]
 use crate::maelstrom::{MaelstromClients, Router, console, counter, message};
@@ -260,6 +260,6 @@ impl ProcessSystem for ExternalSystem {
     }
 
     fn client_logs(&self) -> Option<PathBuf> {
-        Some(self.package.directory.as_ref()?.join(CLIENT_LOGS))
+        Some(self.package.directory.as_ref()?.join(record::store::layout::CLIENTS))
     }
 }

@@ -9,6 +9,7 @@ use std::time::{Duration, SystemTime};
 
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
+use nemesis_policy::node_files::{IN_MEMORY, Root};
 use nemesis_policy::safe_open;
 use replication::NodeId;
 
@@ -20,7 +21,7 @@ use crate::store::{CAMPAIGNS, NAME_TIME, ORIGINAL, RunDirectory, SHRUNK, running
 const SETTINGS: [&str; 2] = ["test.toml", "schedule.toml"];
 
 /// The other files at the top.
-const FILES: [&str; 22] = [
+const FILES: [&str; 23] = [
     "journal.jsonl",
     "run-log.json",
     "results.json",
@@ -43,7 +44,11 @@ const FILES: [&str; 22] = [
     SERIES_COUNTS,
     SHRUNK,
     ORIGINAL,
+    UNFILTERED,
 ];
+
+/// An empty file that a run has from the start of its programs until its secrets have been hidden. The action uploads no such run.
+pub(super) const UNFILTERED: &str = "secrets-not-hidden";
 
 /// The functions that no run of a series has entered, as a list and as LCOV. Only its last run has them.
 pub const UNREACHED: &str = "unreached.txt";
@@ -54,7 +59,10 @@ pub const SERIES_PAGE: &str = "series.html";
 pub const SERIES_COUNTS: &str = "series.json";
 
 /// The directories at the top whose contents depend on the system or the workload.
-const TREES: [&str; 4] = ["system", "workload", "clients", "shared-volumes"];
+const TREES: [&str; 4] = ["system", "workload", CLIENTS, "shared-volumes"];
+
+/// The directory beside the copy of the manifest has the logs of client programs, and the one beside the nodes their temporary files.
+pub const CLIENTS: &str = "clients";
 
 /// The store of the branches of a run, while it is in progress. They have lists of their own.
 pub const BRANCHES: &str = "branches";
@@ -93,6 +101,12 @@ const NODE_FILES: &[&str] = &[
 
 /// The directory in that of a node with copies of its data after power losses, each named after the id of its fault.
 pub const BEFORE_RECOVERY: &str = "before-recovery";
+
+/// The directories in that of a node that are on its disk.
+pub const ON_DISK: [&str; 2] = ["data", "private"];
+
+/// All directories in that of a node with its data, which a replay writes again.
+pub const NODE_DATA: [&str; 5] = [ON_DISK[0], ON_DISK[1], IN_MEMORY, Root::LAYER, BEFORE_RECOVERY];
 
 /// The directories in that of a node whose contents its programs have written.
 const NODE_TREES: &[&str] =
@@ -237,7 +251,8 @@ fn is_entry_of_store(path: &Path) -> bool {
     has_own_name || is_own_output(path) || entries(path).iter().any(|run| is_named_after_time(run))
 }
 
-fn entries(directory: &Path) -> Vec<PathBuf> {
+/// Empty if `directory` cannot be read.
+pub fn entries(directory: &Path) -> Vec<PathBuf> {
     fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
 }
 

@@ -190,22 +190,17 @@ impl RetestArgs {
                 registry,
             };
             let retested = with_progress(retest, &others)?;
-            let mut other_failure = None;
+            let ledger = Ledger::of(&self.store);
             // Another build says nothing about the state in this checkout.
-            if let Some(finding) = subject.finding()
-                && !self.bisect
-                && self.system.is_none()
-            {
-                other_failure = Ledger::of(&self.store).update(|catalog| {
+            let other_failure = match subject.finding().filter(|_| !self.bisect && self.system.is_none()) {
+                Some(finding) => ledger.update(|catalog| {
                     catalog.note_retest(finding, &retested, &observation(&subject.case.test))
-                })?;
-            }
+                })?,
+                None => add_other_failure(&ledger, subject, &retested)?,
+            };
             if !self.json.is_given() {
                 print(&in_words(&name, &retested))?;
-                if let Some(other) = other_failure {
-                    let store = Ledger::of(&self.store).store_option();
-                    print(&format!("  finding   tribunal findings {}{store}\n", shell(&other)))?;
-                }
+                print(&finding_row(other_failure, &ledger))?;
             }
             reports.push(Report { name, retested });
         }
@@ -282,6 +277,23 @@ pub(in crate::cli) fn with_progress(retest: Retest<'_>, others: &[Finding]) -> i
         show(format_args!("\r{:PROGRESS_WIDTH$}\r", ""));
     }
     retested
+}
+
+/// Adds the other failure that has ended a retest, and returns its name. No finding changes its state.
+pub(in crate::cli) fn add_other_failure(
+    ledger: &Ledger,
+    subject: &Subject,
+    retested: &Retested,
+) -> io::Result<Option<String>> {
+    let Some(other) = &retested.other_failure else { return Ok(None) };
+    let committed = Vec::from_iter(subject.finding().cloned());
+    let observation = observation(&subject.case.test);
+    ledger.update(|catalog| Some(catalog.describe(other, &committed, &observation).to_owned()))
+}
+
+pub(in crate::cli) fn finding_row(name: Option<String>, ledger: &Ledger) -> String {
+    name.map(|name| format!("  finding   tribunal findings {}{}\n", shell(&name), ledger.store_option()))
+        .unwrap_or_default()
 }
 
 /// If the terminal is closed, the retest continues without its progress.

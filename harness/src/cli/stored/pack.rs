@@ -10,24 +10,21 @@ use contract::process_system::{Contents, SecretsAs};
 use contract::system::SHARED_VOLUMES;
 use engine::Case;
 use engine::config::test_file::TestFile;
-use engine::judge::analyzed_run::rewrite_page;
+use engine::workload::custom::CustomWorkload;
 use histories::plain;
-use nemesis_policy::node_files::IN_MEMORY;
 use processes::hiding;
 use record::exit_code::VALID;
 use record::store::RunDirectory;
-use record::store::layout::{BEFORE_RECOVERY, SERIES_COUNTS, SERIES_PAGE};
+use record::store::layout::{NODE_DATA, SERIES_COUNTS, SERIES_PAGE};
 use record::text::quoting::{path, shell};
 use report::terminal;
 use serde_json::json;
 use trials::Registry;
 
 use super::replay::find;
+use super::replay::secrets::unset_variables;
 use crate::cli::CliError;
 use crate::cli::output::json::JsonArg;
-
-/// The directories of a node with its data, which a replay writes again.
-const DATA: [&str; 4] = ["data", "private", IN_MEMORY, BEFORE_RECOVERY];
 
 /// The most files of the system that are named.
 const FILES_MAX: usize = 30;
@@ -58,6 +55,7 @@ impl PackArgs {
         self.json.reserve_stdout();
         let run = RunDirectory::open(fs_err::canonicalize(find(&self.store, &self.run)?.path())?);
         let case = Case::load(&run, registry).map_err(CliError::arguments)?;
+        check_secrets_are_known(&case, &run)?;
         let named_after_run =
             || format!("{}.pack", run.path().file_name().unwrap_or_default().display()).into();
         let output = self.output.clone().unwrap_or_else(named_after_run);
@@ -99,24 +97,37 @@ impl PackArgs {
             return Err(io::Error::other("the pack cannot lie in the directory of its run"));
         }
         let nodes = case.test.roster().all_nodes().into_iter().map(|node| run.node(node));
-        let mut left_out = Vec::from_iter(nodes.flat_map(|node| DATA.map(|name| node.join(name))));
+        let mut left_out = Vec::from_iter(nodes.flat_map(|node| NODE_DATA.map(|name| node.join(name))));
         left_out.extend([SHARED_VOLUMES, SERIES_PAGE, SERIES_COUNTS].map(|name| run.path().join(name)));
         copy(run.path(), pack.path(), &left_out, &run.system())?;
         // A replay would prefer whatever manifest lies at that path.
         let mut test = TestFile::read(run)?.test;
         test.origin = None;
         fs_err::write(pack.test(), toml::to_string(&test).map_err(io::Error::other)?)?;
+        if let Some(workload) = &case.test.own {
+            workload.hide_secrets_in(&pack.workload())?;
+            CustomWorkload::forget_original(&pack.workload())?;
+        }
+        // The run may have been killed, or be from a version that hid less.
+        hiding::finish(case, pack)?;
         let Some(system) = case.test.system.as_processes().filter(|system| system.is_external()) else {
             return Ok(());
         };
-        // The run may have been killed, or be from a version that hid less.
-        let has_changed = hiding::in_run(pack, system, &case.test.roster().all_nodes())?;
-        if has_changed && pack.results().exists() {
-            rewrite_page(pack)?;
-        }
         system.write_secrets(&pack.system(), SecretsAs::NamesOnly)?;
         if self.no_images { Ok(()) } else { system.embed_images(&pack.system()) }
     }
+}
+
+/// The logs of a killed run may have the values of `pass-env`, which no file of the run names.
+fn check_secrets_are_known(case: &Case, run: &RunDirectory) -> Result<(), CliError> {
+    let unset = unset_variables(case);
+    if unset.is_empty() || !run.unfiltered_mark().exists() {
+        return Ok(());
+    }
+    Err(CliError::arguments(format!(
+        "this run has not ended in order, and its logs may have secrets; set {} as in the run, so that the pack can hide them",
+        plain(&unset.join(", "))
+    )))
 }
 
 /// The rows that say what a pack gives away beside the run.

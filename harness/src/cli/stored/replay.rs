@@ -5,6 +5,7 @@
 //! retested.
 
 mod outcomes;
+pub(super) mod secrets;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub(super) mod traced;
 
@@ -39,8 +40,9 @@ use trials::finding::{Moments, Origin, RETEST_TIME, Retest, Subject, current_man
 use trials::{Registry, RunOptions};
 
 use self::outcomes::{Outcomes, Replayed, ending};
+use self::secrets::MissingSecrets;
 use crate::cli::CliError;
-use crate::cli::findings::retest::{RetestArgs, in_words, with_progress};
+use crate::cli::findings::retest::{RetestArgs, add_other_failure, finding_row, in_words, with_progress};
 use crate::cli::findings::{entry_of, resources};
 use crate::cli::output::json::JsonArg;
 use crate::cli::warning::{no_effect, no_effect_of};
@@ -140,10 +142,21 @@ impl ReplayArgs {
             self.take_current_system(&directory, &mut case, registry)?;
         }
         case.test.system.check_installed().map_err(CliError::arguments)?;
-        terminal::print(&missing_variables(&case))?;
+        let missing = MissingSecrets::of(&case, &directory);
+        terminal::print(&missing.to_string())?;
+        let replayed = self.with_processes(&directory, case, registry)?;
+        Ok(missing.qualify(replayed)?)
+    }
+
+    fn with_processes(
+        &self,
+        directory: &RunDirectory,
+        case: Case,
+        registry: &Registry,
+    ) -> Result<Replayed, CliError> {
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-        if execution.is_deterministic() {
-            return self.traced(&directory, case, registry);
+        if case.test.execution().is_deterministic() {
+            return self.traced(directory, case, registry);
         }
         // `latest` will soon be another run.
         let directory = RunDirectory::open(fs_err::canonicalize(directory.path())?);
@@ -192,10 +205,7 @@ impl ReplayArgs {
         replayed: Replayed,
         registry: &Registry,
     ) -> Result<Replayed, CliError> {
-        let has_failed =
-            Results::read(&directory.results()).is_ok_and(|results| results.exit_code() == INVALID);
-
-        if !has_failed
+        if !has_failed(directory)
             || self.recorded
             || ![VALID, UNKNOWN].contains(&replayed.exit_code)
             || interrupt::came_during_a_real_run()
@@ -229,7 +239,10 @@ impl ReplayArgs {
             },
             &[],
         )?;
+        let ledger = Ledger::of(&self.store);
+        let other_failure = add_other_failure(&ledger, subject, &retested)?;
         terminal::print(&in_words(subject.finding().map_or("the case", |finding| &finding.name), &retested))?;
+        terminal::print(&finding_row(other_failure, &ledger))?;
         Ok(Replayed { exit_code: retested.verdict.exit_code(), retest: Some(retested), ..replayed })
     }
 
@@ -351,6 +364,10 @@ impl ReplayArgs {
     }
 }
 
+fn has_failed(run: &RunDirectory) -> bool {
+    Results::read(&run.results()).is_ok_and(|results| results.exit_code() == INVALID)
+}
+
 /// Why a simulated run may differ from the one in `directory`. `None` if it must be the same.
 fn change(directory: &RunDirectory, case: &Case, registry: &Registry) -> Option<String> {
     let recorded = &case.test.commit;
@@ -418,16 +435,4 @@ fn parse_period(text: &str) -> Result<Range<Duration>, String> {
     };
     let period = time(from)?..time(to)?;
     if period.is_empty() { Err("the period must end after it begins".to_owned()) } else { Ok(period) }
-}
-
-/// The rows on the secrets and variables that the run of `case` may have had, and this machine lacks.
-fn missing_variables(case: &Case) -> String {
-    let Some(system) = case.test.system.as_processes() else { return String::new() };
-    let made_up = Vec::from_iter(system.contents().made_up_secrets).join(", ");
-    let unset = system.passed_variables().iter().filter(|name| std::env::var_os(name).is_none());
-    let unset = Vec::from_iter(unset.map(String::as_str)).join(", ");
-    let rows =
-        [("made-up values replace the secrets", made_up), ("programs lack those of `pass-env`", unset)];
-    let rows = rows.iter().filter(|(_, names)| !names.is_empty());
-    rows.map(|(effect, names)| format!("  not set     {}, so {effect}\n", histories::plain(names))).collect()
 }

@@ -16,7 +16,7 @@ use nemesis_policy::node_files::Root;
 use processes::cluster::Disks;
 use processes::judge::{self, Ended};
 use processes::progress::ProgressLine;
-use processes::{clues, interrupt};
+use processes::{clues, hiding, interrupt};
 use real_world::world::{Clocks, NetworkLog, RealConfig, RealWorld, machine_time};
 use record::store::{RunDirectory, files};
 use record::text::duration::{milliseconds, nanos};
@@ -41,6 +41,7 @@ impl Engine {
     pub(crate) fn run(self, registry: &Registry) -> io::Result<u8> {
         let directory = RunDirectory::open(&self.directory);
         let case = Case::load(&directory, registry)?;
+        hiding::mark_unfiltered(&directory)?;
         let (mut analyzed, network) = match self.attempt(&case, &directory) {
             Ok((analyzed, network)) => (analyzed, Some(network)),
             Err(Aborted { error, observations, .. }) => {

@@ -10,6 +10,7 @@ use engine::judge::analyzed_run::RunRecord;
 use engine::{AnalyzedRun, Case, Executor, StoredRun};
 use nemesis::lab::{self, EngineCommand, LabError};
 use nemesis_policy::FaultFamily;
+use processes::hiding;
 use processes::host::machine_time;
 use processes::judge::limit_disk_use;
 use processes::runner::Runner;
@@ -107,6 +108,10 @@ fn run_in(
 
 /// Collects the results of an engine that `ended` with an exit code, or could not be started.
 fn results(case: &Case, directory: &RunDirectory, ended: Result<u8, LabError>) -> io::Result<Results> {
+    if directory.unfiltered_mark().exists() {
+        // The engine was killed, perhaps for lack of memory.
+        hiding::finish(case, directory)?;
+    }
     if directory.results().is_file() {
         return Results::read(&directory.results());
     }

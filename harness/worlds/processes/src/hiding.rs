@@ -13,20 +13,15 @@ use std::path::{Path, PathBuf};
 use contract::ProcessSystem;
 use contract::process_system::SecretsAs;
 use contract::system::SHARED_VOLUMES;
-use nemesis_policy::node_files::{IN_MEMORY, Root};
+use engine::Case;
+use engine::judge::analyzed_run::rewrite_page;
 use nemesis_policy::safe_open;
-use record::store::layout::{BEFORE_RECOVERY, Role};
+use record::store::layout::{CLIENTS, NODE_DATA, Role, entries};
 use record::store::{RunDirectory, files};
 use replication::NodeId;
 use rustix::fs::{SeekFrom, seek};
 use rustix::io::Errno;
 use secrets::{FRAGMENT_BYTES, Scope};
-
-/// The directories of a node with its data.
-const DATA: [&str; 5] = ["data", "private", IN_MEMORY, Root::LAYER, BEFORE_RECOVERY];
-
-/// The logs of the clients are in this directory beside the manifest, and their temporary files in one beside the nodes.
-const CLIENTS: &str = "clients";
 
 /// A larger file is treated as data. No log grows that far.
 const TEXT_BYTES_MAX: u64 = 1 << 30;
@@ -35,6 +30,24 @@ const CHUNK_BYTES: usize = 1 << 20;
 
 /// In the journal and in Jepsen's history, the error is the last text on its line.
 const ERROR_KEYS: [&[u8]; 2] = [b"\"error\":", b":error "];
+
+/// Notes that programs are about to write to `run`. If it is killed before [`finish`], it keeps this mark.
+pub fn mark_unfiltered(run: &RunDirectory) -> io::Result<()> {
+    fs_err::write(run.unfiltered_mark(), "")
+}
+
+/// Hides the secrets in the `run` of `case`, also on its page. Returns whether any text has changed.
+pub fn finish(case: &Case, run: &RunDirectory) -> io::Result<bool> {
+    let has_changed = match case.test.system.as_processes().filter(|system| system.is_external()) {
+        Some(system) => in_run(run, system, &case.test.roster().all_nodes())?,
+        None => false,
+    };
+    if has_changed && run.results().exists() {
+        rewrite_page(run)?;
+    }
+    files::optional(fs_err::remove_file(run.unfiltered_mark()))?;
+    Ok(has_changed)
+}
 
 /// Hides the secrets of `system` in `run`, which has these `nodes`. Returns whether any text has changed.
 pub fn in_run(run: &RunDirectory, system: &dyn ProcessSystem, nodes: &[NodeId]) -> io::Result<bool> {
@@ -45,7 +58,7 @@ pub fn in_run(run: &RunDirectory, system: &dyn ProcessSystem, nodes: &[NodeId]) 
     let mut data =
         [files_below(&run.path().join(SHARED_VOLUMES)), files_below(&run.path().join(CLIENTS))].concat();
     for entry in nodes.iter().flat_map(|node| entries(&run.node(*node))) {
-        if !DATA.iter().any(|name| entry.ends_with(name)) {
+        if !NODE_DATA.iter().any(|name| entry.ends_with(name)) {
             texts.extend(files_below(&entry));
         } else if secrets::has_known_values() {
             data.extend(files_below(&entry));
@@ -165,8 +178,4 @@ fn files_below(path: &Path) -> Vec<PathBuf> {
         }
     }
     files
-}
-
-fn entries(directory: &Path) -> Vec<PathBuf> {
-    fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
 }

@@ -13,7 +13,7 @@ use std::{io, mem};
 use contract::MessageTotals;
 use contract::log_checker::{LogChecker, LogReport, RunFacts, Shortage};
 use contract::observations::Observations;
-use engine::judge::analyzed_run::{AnalyzedRun, RunRecord, rewrite_page};
+use engine::judge::analyzed_run::{AnalyzedRun, RunRecord};
 use engine::runner::artifacts::{NodeArtifacts, log_checker_of};
 use engine::runner::finish;
 use engine::workload::custom::Rules;
@@ -156,17 +156,15 @@ pub fn write(analyzed: &mut AnalyzedRun, directory: &RunDirectory) -> io::Result
 
 fn write_without_secrets(analyzed: &mut AnalyzedRun, directory: &RunDirectory) -> io::Result<()> {
     let system = analyzed.case.test.system.clone();
-    let Some(system) = system.as_processes().filter(|system| system.is_external()) else {
-        return analyzed.write(directory);
-    };
-    let nodes = analyzed.case.test.roster().all_nodes();
-    obstacles::add_to(&mut analyzed.results, system, directory, &nodes);
+    if let Some(system) = system.as_processes().filter(|system| system.is_external()) {
+        let nodes = analyzed.case.test.roster().all_nodes();
+        obstacles::add_to(&mut analyzed.results, system, directory, &nodes);
+    }
     let written = analyzed.write(directory);
-    let has_changed = hiding::in_run(directory, system, &nodes)?;
+    let has_changed = hiding::finish(&analyzed.case, directory)?;
     written?;
     if has_changed {
         analyzed.results = Results::read(&directory.results())?;
-        rewrite_page(directory)?;
     }
     Ok(())
 }

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use nemesis_policy::safe_open;
-use secrets::{has_secret_value, looks_random, secrets_in};
+use secrets::{has_secret_value, is_env_file, looks_random, secrets_in};
 use toml::{Table, Value};
 
 use super::Secrets;
@@ -23,7 +23,7 @@ pub(in crate::package) fn discover(package: &Package, variables: &[(String, Stri
     add_settings("", &Value::Table(manifest), &mut settings);
 
     let is_used = |value: &str| settings.iter().any(|(_, setting)| setting.contains(value));
-    let of_files = package.files().filter(|name| has_variables(name));
+    let of_files = package.files().filter(|name| is_env_file(name));
     let of_files = Vec::from_iter(of_files.flat_map(|name| compose::variables_in(&directory.join(name))));
     for (name, value) in variables.iter().filter(|(_, value)| is_used(value)).chain(&of_files) {
         if looks_random(value) && !names_a_part(package, value) {
@@ -65,12 +65,6 @@ fn add_settings(name: &str, value: &Value, settings: &mut Vec<(String, String)>)
         Value::Table(table) => table.iter().for_each(|(name, value)| add_settings(name, value, settings)),
         Value::Integer(_) | Value::Float(_) | Value::Boolean(_) | Value::Datetime(_) => {}
     }
-}
-
-/// `.env`, `.env.local` or `db.env`.
-fn has_variables(path: &Path) -> bool {
-    let name = path.file_name().unwrap_or_default().to_string_lossy();
-    name.starts_with(".env.") || name.ends_with(".env")
 }
 
 /// Whether `value` is in the name of an image or a file, as a commit often is. A copy must know those.

@@ -6,6 +6,7 @@ use contract::ProcessSystem;
 use nemesis_policy::safe_open;
 use record::results::{Cause, Results, VerdictKind};
 use record::store::RunDirectory;
+use record::store::layout::entries;
 use replication::NodeId;
 
 /// How much of the end of each log is read.
@@ -54,8 +55,8 @@ pub(super) fn add_to(
 }
 
 fn logs_in(directory: PathBuf) -> Vec<PathBuf> {
-    let paths = fs_err::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path());
-    let mut logs = Vec::from_iter(paths.filter(|path| path.extension() == Some("log".as_ref())));
+    let mut logs = entries(&directory);
+    logs.retain(|path| path.extension() == Some("log".as_ref()));
     logs.sort();
     logs.truncate(LOGS_MAX);
     logs

@@ -31,7 +31,8 @@ impl Outputs {
     pub(crate) fn move_to(&self, directory: &RunDirectory) -> io::Result<()> {
         // Both must leave the files of the parent, also after an error.
         let moved = self.journal.move_to(&directory.journal());
-        self.checksums.move_to(&directory.call_checksums()).and(moved)
+        self.checksums.move_to(&directory.call_checksums()).and(moved)?;
+        processes::hiding::mark_unfiltered(directory)
     }
 }
 

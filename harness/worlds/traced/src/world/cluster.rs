@@ -29,11 +29,12 @@ use processes::cluster::{
 use procsim::{Hold, HostId, LinkConditions, MONOTONIC_AT_START, Recipients, Simulation};
 use record::crash::status_in_words;
 use record::services::Traffic;
+use record::store::layout::ON_DISK;
 use replication::NodeId;
 use tempfile::TempDir;
 
 use super::TracedConfig;
-use super::hosts::{self, DATA, Hosts, append_to};
+use super::hosts::{self, Hosts, append_to};
 use super::lifetimes::Lifetimes;
 
 /// A thread that computes for longer without a system call makes the run unknown, unless it waits in a spin loop.
@@ -96,7 +97,7 @@ impl TracedCluster {
             if config.disks == Disks::Faulty {
                 simulation.add_disk(
                     id,
-                    DATA.map(|name| home.join(name)).into_iter().filter(|path| path.is_dir()).collect(),
+                    ON_DISK.map(|name| home.join(name)).into_iter().filter(|path| path.is_dir()).collect(),
                 )?;
             }
         }

@@ -16,10 +16,10 @@ use contract::system::{SIMULATED_VARIABLE, UNDER_TEST_VARIABLE};
 use nemesis::programs::Variables;
 use procsim::debug::Breakpoint;
 use procsim::{Event, HostId};
+use record::store::layout::ON_DISK;
 use replication::NodeId;
 
 use super::cluster::TracedCluster;
-use super::hosts::DATA;
 use super::{TracedWorld, export, io_error};
 
 pub use procsim::Divergence;
@@ -235,7 +235,7 @@ impl Stopped<'_> {
         let all = self.cluster.simulation.processes(self.host(node));
         let supervisor = all.into_iter().find(|process| process.is_first);
         let supervisor = supervisor.ok_or_else(|| io::Error::other(format!("{node} does not run")))?;
-        let data = fs::read_link(supervisor.directory.join("cwd"))?.join(DATA[0]);
+        let data = fs::read_link(supervisor.directory.join("cwd"))?.join(ON_DISK[0]);
         // Only the servers have the manifest's variables, and some overwrite them with their title.
         let mut shell = Command::new("sh");
         match self.servers(node).iter().find_map(variables) {

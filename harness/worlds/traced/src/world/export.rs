@@ -13,10 +13,11 @@ use contract::system::{HOSTS_FILE, SHARED_VOLUMES};
 use nemesis_policy::node_files::IN_MEMORY;
 use processes::interrupt::continue_unless;
 use procsim::Simulation;
+use record::store::layout::{CLIENTS, ON_DISK};
 use rustix::fs::{SeekFrom, seek};
 use rustix::io::Errno;
 
-use super::hosts::{CLIENT_LOGS, DATA, Hosts, SYSTEM};
+use super::hosts::{Hosts, SYSTEM};
 
 const CHUNK_BYTES: usize = 64 << 10;
 
@@ -31,14 +32,14 @@ pub(super) fn logs(simulation: &Simulation, hosts: &Hosts, run: &Path) -> io::Re
         fs::create_dir_all(&to)?;
         for entry in fs::read_dir(hosts.home(simulation, id))? {
             let entry = entry?;
-            if entry.file_name() != IN_MEMORY && !DATA.iter().any(|data| entry.file_name() == *data) {
+            if entry.file_name() != IN_MEMORY && !ON_DISK.iter().any(|data| entry.file_name() == *data) {
                 copy(&entry.path(), &to.join(entry.file_name()))?;
             }
         }
     }
     let clients = simulation.storage(hosts.clients());
     if clients.join(SYSTEM).symlink_metadata().is_ok_and(|system| system.is_dir()) {
-        copy(&clients.join(SYSTEM).join(CLIENT_LOGS), &run.join(SYSTEM).join(CLIENT_LOGS))?;
+        copy(&clients.join(SYSTEM).join(CLIENTS), &run.join(SYSTEM).join(CLIENTS))?;
     }
     // The clients could have changed their own copy.
     let (first, _) = hosts.nodes().next().expect("a cluster has a node");
@@ -52,7 +53,7 @@ pub(super) fn data(
     interrupted: &AtomicBool,
 ) -> io::Result<()> {
     for (id, node) in hosts.nodes() {
-        for name in DATA {
+        for name in ON_DISK {
             copy(&hosts.home(simulation, id).join(name), &run.join(node.as_str()).join(name), interrupted)?;
         }
     }

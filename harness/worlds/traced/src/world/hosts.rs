@@ -27,6 +27,7 @@ use procsim::{
     HostConfig, HostId, LAYER, MEMORY, Preemption, Program, Role, RootConfig, STORAGE, Simulation, Software,
 };
 use rand::Rng;
+use record::store::layout::ON_DISK;
 use replication::NodeId;
 use rustix::fs::Mode;
 use rustix::process::umask;
@@ -38,12 +39,6 @@ use super::{TracedConfig, io_error};
 const VIEW: &str = "/run/tribunal";
 
 pub(super) const SYSTEM: &str = "system";
-
-/// The directory beside the manifest with the logs of the client programs.
-pub(super) const CLIENT_LOGS: &str = "clients";
-
-/// The directories in a node's directory that are on its disk.
-pub(super) const DATA: [&str; 2] = ["data", "private"];
 
 /// The port of systems that do not choose their own, as in the lab.
 const PORT: u16 = 7000;
@@ -145,7 +140,7 @@ impl Hosts {
         for node in nodes {
             let storage = simulation.storage(hosts.id(node));
             let home = storage.join(node.as_str());
-            fs::create_dir_all(home.join(DATA[0]))?;
+            fs::create_dir_all(home.join(ON_DISK[0]))?;
             if storage.join(MEMORY).exists() {
                 symlink(Path::new("..").join(MEMORY), home.join(IN_MEMORY))?;
             }
@@ -157,7 +152,7 @@ impl Hosts {
             let node_config = NodeConfig {
                 addresses: addresses.clone(),
                 reserve: roster.reserve.clone(),
-                data: home.join(DATA[0]),
+                data: home.join(ON_DISK[0]),
                 events: home.join(EVENT_LOG),
                 seed: seeds.next_u64(),
                 options: config.cluster_config.options.clone(),

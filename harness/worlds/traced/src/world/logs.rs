@@ -13,8 +13,9 @@ use contract::system::EVENT_LOG;
 use nemesis::lab::shorten_log;
 use processes::cluster::{LogLimit, OUTPUTS};
 use procsim::{HostId, Simulation};
+use record::store::layout;
 
-use super::hosts::{CLIENT_LOGS, Hosts, SYSTEM, append_to};
+use super::hosts::{Hosts, SYSTEM, append_to};
 
 #[derive(Debug)]
 pub(super) struct Logs {
@@ -42,7 +43,7 @@ impl Logs {
                 outputs.push(Output { host, path, file });
             }
         }
-        let clients = simulation.storage(hosts.clients()).join(SYSTEM).join(CLIENT_LOGS);
+        let clients = simulation.storage(hosts.clients()).join(SYSTEM).join(layout::CLIENTS);
         Ok(Self { outputs, clients, limit: LogLimit::default() })
     }
 
