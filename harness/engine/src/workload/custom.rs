@@ -5,10 +5,11 @@
 mod amount;
 mod answered;
 mod code;
-mod copy;
 mod file;
 mod generator;
 mod generator_program;
+#[cfg(feature = "secrets")]
+mod hiding;
 mod identity;
 mod kafka;
 mod lease;
@@ -32,7 +33,6 @@ use histories::{ModelName, plain};
 use nemesis_policy::{UnknownName, toml_error};
 use serde::{Deserialize, Serialize};
 
-use self::copy::Origin;
 use self::kafka::Sizes;
 use crate::workload::mix::{self, Mix, MixGenerator};
 use crate::workload::register::REGISTER;
@@ -94,13 +94,46 @@ struct Source {
     code: Option<Box<dyn WorkloadCode>>,
 }
 
+/// Where the text and the files of a workload come from.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(not(feature = "secrets"), expect(dead_code, reason = "no copy lacks anything"))]
+enum Origin {
+    /// From its own path.
+    Itself,
+    /// It is a copy without secrets, and they come from the original at this path.
+    Original(PathBuf),
+    /// It is a copy without secrets, whose original is gone or has changed.
+    Lost,
+}
+
+impl Source {
+    /// The directory with the files that its programs need.
+    fn directory(&self) -> &Path {
+        self.original().parent().unwrap_or(Path::new("/"))
+    }
+
+    fn original(&self) -> &Path {
+        match &self.origin {
+            Origin::Original(path) => path,
+            Origin::Itself | Origin::Lost => &self.path,
+        }
+    }
+
+    fn file_name(&self) -> &Path {
+        self.path.file_name().unwrap_or_default().as_ref()
+    }
+}
+
 impl CustomWorkload {
     /// Reads the file at `path`.
     ///
     /// # Errors
     /// When it cannot be read, or has an error; the message names the line.
     pub fn load(path: &Path) -> Result<Self, ManifestError> {
-        let source = Self::read(path)?.with_secrets_of_original();
+        let source = Self::read(path)?;
+        #[cfg(feature = "secrets")]
+        let source = source.with_secrets_of_original();
+        #[cfg(feature = "secrets")]
         source.register_secrets();
         Ok(Self(Arc::new(source)))
     }
@@ -204,6 +237,25 @@ impl CustomWorkload {
     /// The directory in which its commands run.
     pub fn directory(&self) -> &Path {
         self.0.directory()
+    }
+
+    /// Writes the file, and those that its programs need, to `directory`. Returns the copy.
+    ///
+    /// # Errors
+    /// When a file cannot be read or written.
+    pub fn save(&self, directory: &Path) -> io::Result<Self> {
+        Self::load(&self.copy_to(directory)?).map_err(io::Error::other)
+    }
+
+    /// The same without loading the copy. Returns its path.
+    pub(crate) fn copy_to(&self, directory: &Path) -> io::Result<PathBuf> {
+        fs_err::create_dir_all(directory)?;
+        contract::program_files::copy(&self.0.needed, self.directory(), directory)?;
+        let path = directory.join(self.0.file_name());
+        fs_err::write(&path, &self.0.text)?;
+        #[cfg(feature = "secrets")]
+        self.hide_secrets_in(directory)?;
+        Ok(path)
     }
 }
 

@@ -1,4 +1,4 @@
-//! The copies of a workload that runs, campaigns and packs keep.
+//! Keeps secrets out of the copies of a workload in runs, campaigns and packs.
 //!
 //! They are uploaded, so they have [`HIDDEN`] in the place of each secret. The workload may need the values. So such a copy names its
 //! original in the file [`ORIGINAL`], and is loaded from there as long as the two differ only in their secrets.
@@ -11,7 +11,7 @@ use std::{fs, io};
 use record::store::files;
 use secrets::{HIDDEN, Scope};
 
-use super::{CustomWorkload, Source};
+use super::{CustomWorkload, Origin, Source};
 
 /// It is empty in a pack, and if the original is lost.
 const ORIGINAL: &str = "tribunal-original.txt";
@@ -19,36 +19,7 @@ const ORIGINAL: &str = "tribunal-original.txt";
 /// A larger file is neither code nor configuration.
 const TEXT_BYTES_MAX: u64 = 1 << 20;
 
-/// Where the text and the files of a workload come from.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Origin {
-    /// From its own path.
-    Itself,
-    /// It is a copy without secrets, and they come from the original at this path.
-    Original(PathBuf),
-    /// It is a copy without secrets, whose original is gone or has changed.
-    Lost,
-}
-
 impl CustomWorkload {
-    /// Writes the file, and those that its programs need, to `directory`. Returns the copy.
-    ///
-    /// # Errors
-    /// When a file cannot be read or written.
-    pub fn save(&self, directory: &Path) -> io::Result<Self> {
-        Self::load(&self.copy_to(directory)?).map_err(io::Error::other)
-    }
-
-    /// The same without loading the copy. Returns its path.
-    pub(crate) fn copy_to(&self, directory: &Path) -> io::Result<PathBuf> {
-        fs_err::create_dir_all(directory)?;
-        contract::program_files::copy(&self.0.needed, self.directory(), directory)?;
-        let path = directory.join(self.0.file_name());
-        fs_err::write(&path, &self.0.text)?;
-        self.hide_secrets_in(directory)?;
-        Ok(path)
-    }
-
     /// Hides the known secrets in its copy in `directory`.
     ///
     /// # Errors
@@ -83,11 +54,6 @@ impl CustomWorkload {
 }
 
 impl Source {
-    /// The directory with the files that its programs need.
-    pub(super) fn directory(&self) -> &Path {
-        self.original().parent().unwrap_or(Path::new("/"))
-    }
-
     pub(super) fn with_secrets_of_original(self) -> Self {
         let Ok(path) = fs::read(self.directory().join(ORIGINAL)) else { return self };
         let path = Path::new(OsStr::from_bytes(&path));
@@ -112,17 +78,6 @@ impl Source {
                 secrets::register_variable(name.trim(), value.trim().trim_matches(['"', '\'']));
             }
         }
-    }
-
-    fn original(&self) -> &Path {
-        match &self.origin {
-            Origin::Original(path) => path,
-            Origin::Itself | Origin::Lost => &self.path,
-        }
-    }
-
-    fn file_name(&self) -> &Path {
-        self.path.file_name().unwrap_or_default().as_ref()
     }
 
     fn file_names(&self) -> impl Iterator<Item = &Path> {
