@@ -16,9 +16,6 @@ pub(crate) const TESTS: &[Test] = &[
     Test::long("another_failure_ends_a_retest_before_the_old_build_is_measured", early_other_failure),
     Test::long("a_failure_that_ends_the_retest_of_another_build_is_a_finding", failure_of_other_build),
     Test::long("a_failure_is_a_finding_from_the_moment_at_which_it_is_announced", announced_failure),
-    Test::long("the_fix_of_a_rare_failure_is_confirmed_at_the_fork", fixed_at_fork),
-    Test::long("an_edit_that_saves_only_the_recorded_run_is_not_fixed", lucky_at_fork),
-    Test::long("a_retest_says_why_the_builds_cannot_be_compared", early_fork),
     Test::long("a_retest_without_time_says_that_the_time_ran_out", out_of_time),
     Test::long("an_exit_with_a_random_name_is_one_finding", random_name),
     Test::long("a_base_that_does_not_start_is_not_compared", base_without_start),
@@ -27,8 +24,6 @@ pub(crate) const TESTS: &[Test] = &[
 ];
 
 const KILL: &str = "fault = 'kill', from = '0.3s', until = '0.4s'";
-
-const POWER_LOSS: &str = "fault = 'power', from = '0.3s', until = '0.4s'";
 
 /// Fails in its second start.
 const SECOND_START_FAILS: &str = "[ -e started ] && echo ALARM corrupt; touch started";
@@ -115,71 +110,6 @@ fn announced_failure() {
     let [entry] = &findings.as_array().expect("it is a list")[..] else { panic!("{findings}") };
     let name = entry["finding"]["name"].as_str().expect("it has a name");
     workdir.call(&format!("replay {name}")).exits(1).says(&["ALARM corrupt"]);
-}
-
-/// A server with a bug that no variation shows: only its second start fails, and only if the first has drawn one number of 4 billion.
-struct RareBug {
-    workdir: Workdir,
-    /// What the two starts of the failing run draw.
-    draws: Vec<String>,
-}
-
-impl RareBug {
-    fn new() -> Self {
-        let mut bug = Self { workdir: Workdir::new(), draws: vec!["0".to_owned()] };
-        describe(&bug.workdir, "kv.toml", "sh server.sh", "");
-        bug.build("", ":");
-        run(&bug.workdir, POWER_LOSS, "--seed 1").exits(0);
-        let printed = bug.workdir.so_far("n1/stdout.log");
-        bug.draws =
-            printed.lines().filter_map(|line| line.strip_prefix("drew ")).map(str::to_owned).collect();
-        bug.build("", "echo bad >state; echo ALARM corrupt");
-        run(&bug.workdir, POWER_LOSS, "--seed 1").exits(1);
-        bug
-    }
-
-    fn build(&self, at_start: &str, at_bug: &str) {
-        let script = format!(
-            "{at_start} draw=$(od -An -N4 -tu4 /dev/urandom); echo drew $draw; \
-             if [ ! -e first ]; then echo $draw >first; sync; elif [ $(cat first) = {} ]; then {at_bug}; fi",
-            self.draws[0]
-        );
-        self.workdir.write("server.sh", script);
-    }
-}
-
-fn fixed_at_fork() {
-    let bug = RareBug::new();
-    bug.build("", "echo fine >state");
-    let retested = bug.workdir.call("retest latest --json").exits(0).json();
-    assert_eq!(retested[0]["verdict"], "fixed");
-    let fork = &retested[0]["fork"];
-    assert_eq!(fork["difference"], "n1 wrote other bytes to state");
-    assert_eq!(
-        [&fork["before"], &fork["now"]],
-        [&json!({"failed": 10, "attempts": 10}), &json!({"failed": 0, "attempts": 15})]
-    );
-}
-
-fn lucky_at_fork() {
-    let bug = RareBug::new();
-    bug.build("", &format!("echo worse >state; [ $draw = {} ] || echo ALARM corrupt", bug.draws[1]));
-    bug.workdir
-        .call("retest latest")
-        .exits(1)
-        .says(&["NOT FIXED", "10 of 10 reruns failed before, and 1 of 1 now"]);
-    bug.workdir.call("replay latest").exits(1).says(&["exact       1 of 1"]);
-}
-
-fn early_fork() {
-    let bug = RareBug::new();
-    bug.build("echo new >version;", "echo fine >state");
-    let mut retest = bug.workdir.begin("retest latest --budget 1h");
-    let note = "your build leaves the failing run while the cluster starts, on n1";
-    assert!(await_that(LIMIT, || retest.errors().contains(note) || retest.is_over()));
-    assert!(retest.errors().contains(note), "{}", retest.errors());
-    retest.signal(Signal::INT);
-    retest.end().omits(&["FIXED"]);
 }
 
 fn out_of_time() {

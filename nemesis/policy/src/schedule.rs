@@ -109,11 +109,10 @@ impl Schedule {
         Some(&self.reactive).filter(|selection| !selection.nemeses().is_empty())
     }
 
-    /// The same up to `branch`, which replaces the branches that are not earlier, unless it [keeps](Branch::keeps) them.
+    /// The same up to `branch`, which replaces the branches that are not earlier.
     pub fn with_branch(mut self, branch: Branch) -> Self {
-        self.branches.retain(|other| other.at < branch.at || branch.keeps(other));
-        let position = self.branches.partition_point(|other| other.at < branch.at);
-        self.branches.insert(position, branch);
+        self.branches.retain(|earlier| earlier.at < branch.at);
+        self.branches.push(branch);
         self
     }
 

@@ -62,7 +62,6 @@ impl<'b> Scheduler<'b> for OpenFindings<'_, 'b> {
                         run: None,
                         measured: None,
                         other_failure: None,
-                        fork: None,
                     },
                     None,
                 )

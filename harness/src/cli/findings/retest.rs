@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::io::{self, IsTerminal, Write};
-use std::mem::{Discriminant, discriminant};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -24,7 +23,7 @@ use record::text::quoting::{path, shell};
 use report::terminal::{coloured, print};
 use serde::Serialize;
 use trials::config::settings::SettingsError;
-use trials::finding::{Moments, Progress, RETEST_TIME, Retest, Stage, Subject};
+use trials::finding::{Moments, RETEST_TIME, Retest, Subject};
 use trials::{Registry, RunOptions};
 
 use super::{entry_of, observation, resources};
@@ -38,13 +37,10 @@ const BISECT_ABORT: u8 = 130;
 
 const JOBS_MAX: u64 = 64;
 
-const PROGRESS_WIDTH: usize = 100;
+const PROGRESS_WIDTH: usize = 90;
 
 /// The time between two lines of progress in a log.
 const LOG_INTERVAL: Duration = Duration::from_secs(15);
-
-/// A quicker retest shows no progress in a log.
-const LOG_DELAY: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default, Args)]
 #[command(after_help = "Example: tribunal retest lost-append-3f2a")]
@@ -265,40 +261,15 @@ impl Kept {
     }
 }
 
-/// Chooses the lines of progress for a log: after the first second, one for each stage, and one every [`LOG_INTERVAL`].
-struct ProgressLog {
-    /// Its stage, and the time that was left then.
-    last_line: Option<(Discriminant<Stage>, Duration)>,
-    budget: Duration,
-}
-
-impl ProgressLog {
-    fn wants(&mut self, progress: &Progress) -> bool {
-        let stage = discriminant(&progress.stage);
-        let is_due = match self.last_line {
-            None => progress.time_left + LOG_DELAY <= self.budget,
-            Some((last_stage, time_left)) => {
-                last_stage != stage || progress.time_left + LOG_INTERVAL <= time_left
-            }
-        };
-        if is_due {
-            self.last_line = Some((stage, progress.time_left));
-        }
-        is_due
-    }
-}
-
 /// Runs `retest`, and shows where it stands: in one line of a terminal, or else in a line now and then.
 pub(in crate::cli) fn with_progress(retest: Retest<'_>, others: &[Finding]) -> io::Result<Retested> {
     let is_terminal = io::stderr().is_terminal();
-    let mut log = ProgressLog { last_line: None, budget: retest.resources.time };
+    let mut next_line_at = retest.resources.time.checked_sub(LOG_INTERVAL);
     let retested = retest.run_beside(others, &mut |progress| {
-        if matches!(progress.stage, Stage::WithoutFork(_)) {
-            let width = if is_terminal { PROGRESS_WIDTH } else { 0 };
-            show(format_args!("{:width$}\n", progress.to_string()));
-        } else if is_terminal {
+        if is_terminal {
             show(format_args!("\r{:PROGRESS_WIDTH$}\r", progress.to_string()));
-        } else if log.wants(&progress) {
+        } else if next_line_at.is_some_and(|time_left| progress.time_left <= time_left) {
+            next_line_at = progress.time_left.checked_sub(LOG_INTERVAL);
             show(format_args!("{progress}\n"));
         }
     });

@@ -2,12 +2,10 @@
 //! all use it.
 //!
 //! 1. The recorded case runs as it is.
-//! 2. If the failure is rare, or its rate is not known, a few variations run. Then the two builds are compared [`at_fork`].
-//! 3. If that decides nothing, and no rate is known, the rate is measured on the [`old_build`].
-//! 4. Variations run until one fails, or until as many have passed as the rate or the comparison calls for.
-//! 5. The [probes](super::probes) run, in case the fix has only moved a window or raised a limit.
+//! 2. If no rate is known, a few variations run. If none fails in any way, the rate is measured on the [`old_build`].
+//! 3. Variations run until one fails, or until as many have passed as the rate calls for.
+//! 4. The [probes](super::probes) run, in case the fix has only moved a window or raised a limit.
 
-mod at_fork;
 mod old_build;
 mod progress;
 
@@ -20,12 +18,11 @@ use record::aggregate::outcome::Outcome;
 use record::aggregate::symptoms::Symptoms;
 use record::counted;
 use record::finding::{
-    AtFork, Description, Diagnosis, FaultClass, Finding, Need, Rate, Relation, RetestVerdict, Retested,
+    Description, Diagnosis, FaultClass, Finding, Need, Rate, Relation, RetestVerdict, Retested,
 };
 use record::results::{Cause, Results, VerdictKind};
 use record::store::{RunDirectory, files};
 
-use self::at_fork::{Compared, is_common};
 use self::old_build::{Measurement, template_in};
 use self::progress::Watch;
 pub use self::progress::{Progress, Stage};
@@ -50,9 +47,6 @@ pub const RETEST_TIME: Duration = Duration::from_mins(10);
 
 /// Most bugs that are still there show in the first 6 variations, before time is spent on the recorded build.
 const EARLY_ATTEMPTS: u64 = 6;
-
-/// After the reruns at the fork, 30 variations must pass, as many as for the most common failure.
-const ATTEMPTS_AFTER_FORK: u64 = 30;
 
 /// If no rate can be measured, 30 attempts are made. If the time runs out, 10 must have passed.
 const ATTEMPTS_WITHOUT_RATE: u64 = 30;
@@ -92,8 +86,6 @@ struct Plan {
     promise: Promise,
     /// `None` unless the rate was measured during this retest.
     measurement: Option<Measurement>,
-    /// `None` unless reruns of the new build have passed or failed.
-    fork: Option<AtFork>,
 }
 
 /// What passing attempts are worth.
@@ -104,8 +96,6 @@ enum Standard {
     /// A recorded case, of whose bug no build is left.
     NoFailingBuild,
     Rate(Rate),
-    /// The reruns at the fork have passed. The variations had this rate before.
-    Fork(Rate),
 }
 
 /// What the attempts of a retest have shown.
@@ -165,7 +155,6 @@ impl Retest<'_> {
             need: None,
             promise: Promise::of_test(&Case::load(run, self.registry)?.test),
             measurement: None,
-            fork: None,
         };
         let Some(results) = files::optional(Results::read(&run.results()))? else { return Ok(plan) };
         plan.symptom = first_symptom(&results);
@@ -201,35 +190,19 @@ impl Retest<'_> {
         }
         let mut early = Observed::default();
         // The uncertainty of a rate with few failures costs more attempts than another measurement.
-        let is_uncertain = plan.before().failed < RELIABLE_FAILURES;
-        let may_use_fork = self.allows_reruns() && !is_common(plan.before());
-        if let Some(recorded) = (is_uncertain || may_use_fork).then(|| self.recorded_build()).flatten() {
+        if plan.before().failed < RELIABLE_FAILURES
+            && let Some(recorded) = self.recorded_build()
+        {
             early = early_attempts(&plan.template, experiments, watch)?;
             // After another failure, no rate can make the verdict a pass. Only a bisection needs to know more.
             let has_other_failure = !early.seen.others.is_empty() && self.moments == Moments::Any;
             if early.seen.failing.is_some() || has_other_failure {
                 return Ok(early);
             }
-            if may_use_fork {
-                match self.compare_at_fork(recorded, plan, experiments, watch)? {
-                    Compared::Passed(fork) => {
-                        plan.standard = Standard::Fork(plan.before());
-                        plan.fork = Some(fork);
-                    }
-                    Compared::Failed(fork, seen) => {
-                        plan.fork = Some(fork);
-                        return Ok(Observed { seen, ..early });
-                    }
-                    Compared::Inconclusive(reason) => watch.report(Stage::WithoutFork(reason)),
-                    Compared::Skipped => {}
-                }
-            }
-            if is_uncertain && plan.fork.is_none() {
-                let template = plan.template.clone();
-                plan.adopt(self.measure(recorded, experiments, watch)?)?;
-                if plan.template != template {
-                    early = Observed::default();
-                }
+            let template = plan.template.clone();
+            plan.adopt(self.measure(recorded, experiments, watch)?)?;
+            if plan.template != template {
+                early = Observed::default();
             }
         }
         let Observed { mut tally, mut seen, took, .. } =
@@ -243,15 +216,13 @@ impl Retest<'_> {
         let has_passed =
             seen.failing.is_none() && seen.others.is_empty() && tally.rate.attempts >= plan.attempts_needed();
         let mut probes = Probed::NoFailure;
-        if has_passed && self.moments == Moments::Any && plan.standard.proves_fix() {
+        if has_passed
+            && self.moments == Moments::Any
+            && matches!(plan.standard, Standard::Rate(Rate { failed: 1.., .. }))
+        {
             probes = self.probe(&plan.template, &mut seen, experiments, watch)?;
         }
         Ok(Observed { tally, seen, took, probes })
-    }
-
-    /// A bisection compares builds that are far apart, and the options for attempts ask for a rate of variations.
-    fn allows_reruns(self) -> bool {
-        self.moments == Moments::Any && self.attempts_max.is_none() && self.failures_max <= 1
     }
 
     /// Adds as many variations to the `early` ones as the rate calls for.
@@ -338,12 +309,6 @@ impl Retest<'_> {
     }
 }
 
-impl Standard {
-    const fn proves_fix(self) -> bool {
-        matches!(self, Self::Rate(Rate { failed: 1.., .. }) | Self::Fork(_))
-    }
-}
-
 impl Plan {
     fn of_finding(finding: &Finding, case: &Case) -> io::Result<Self> {
         let exact = finding.exact_schedule.as_ref().unwrap_or(&finding.schedule);
@@ -357,7 +322,6 @@ impl Plan {
             need: strong_needs.max_by_key(|need| need.class()).cloned(),
             promise: Promise::of_test(&stored_test(finding)?),
             measurement: None,
-            fork: None,
         })
     }
 
@@ -373,18 +337,13 @@ impl Plan {
 
     fn before(&self) -> Rate {
         match self.standard {
-            Standard::Rate(rate) | Standard::Fork(rate) => rate,
+            Standard::Rate(rate) => rate,
             Standard::OneRun | Standard::NoFailingBuild => Rate::default(),
         }
     }
 
     fn attempts_needed(&self) -> u64 {
-        match self.standard {
-            Standard::Fork(_) => ATTEMPTS_AFTER_FORK,
-            Standard::Rate(_) | Standard::OneRun | Standard::NoFailingBuild => {
-                self.before().attempts_needed().unwrap_or(ATTEMPTS_WITHOUT_RATE)
-            }
-        }
+        self.before().attempts_needed().unwrap_or(ATTEMPTS_WITHOUT_RATE)
     }
 
     fn conclude(&self, observed: &Observed, experiments: &mut Experiments<'_>) -> io::Result<Retested> {
@@ -402,7 +361,6 @@ impl Plan {
                 .and_then(|measurement| measurement.finding.clone())
                 .map(Box::new),
             other_failure: None,
-            fork: self.fork.clone(),
         };
         if let Probed::OtherFailure(sentence) = probes {
             retested.reason = Some(sentence.clone());
@@ -410,7 +368,7 @@ impl Plan {
         let Some(attempt) = seen.failing.as_ref().or(seen.others.values().next()) else {
             match self.why_unknown(observed, experiments) {
                 Some(reason) => retested.reason = Some(reason),
-                None if self.standard.proves_fix() => retested.verdict = RetestVerdict::Fixed,
+                None if matches!(self.standard, Standard::Rate(_)) => retested.verdict = RetestVerdict::Fixed,
                 None => retested.verdict = RetestVerdict::Passed,
             }
             return Ok(retested);
@@ -463,7 +421,7 @@ impl Plan {
                     .to_owned()
             }
             (Standard::OneRun | Standard::NoFailingBuild, _) if made >= passes_min => return None,
-            (standard, _) if standard.proves_fix() && made >= needed => return None,
+            (Standard::Rate(Rate { failed: 1.., .. }), _) if made >= needed => return None,
             (_, Some(miss)) if tally.has_given_up() || (made == 0 && !is_out_of_time) => {
                 let missed = counted(tally.uncounted(), "attempt");
                 format!("{missed} did not reach the situation; in the last one, {miss}")
