@@ -3,6 +3,8 @@
 //!
 //! A failure can hide a second one. So a nemesis that has run only in failing sets counts as untried in every
 //! smaller set: after `membership,kill,power` has failed, `membership,kill` is untried.
+//!
+//! A crash after an action counts like a nemesis of its own, so `action,kill` is still untried after `action` and after `kill`.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -12,7 +14,7 @@ use engine::workload::custom::WorkloadChoice;
 use record::aggregate::shard::Shard;
 use serde::{Deserialize, Serialize};
 
-use super::fault_set::Member;
+use super::Subject;
 use super::usage::Usage;
 use crate::plan::Cell;
 
@@ -41,7 +43,7 @@ enum Tried {
 
 /// The pairs of a feature and a nemesis with which a run has begun.
 #[derive(Debug)]
-pub(super) struct TriedPairs<'a>(BTreeMap<(&'a Feature, Member), Tried>);
+pub(super) struct TriedPairs<'a>(BTreeMap<(&'a Feature, Subject<'a>), Tried>);
 
 impl Feature {
     /// A mix is a feature of its own, unless all its workloads use plain keys, as in `set+counter`.
@@ -75,8 +77,8 @@ impl<'a> TriedPairs<'a> {
             } else {
                 Tried::WithoutFailure
             };
-            for nemesis in cell.faults.members() {
-                let best = pairs.entry((&cell.feature, nemesis)).or_insert(tried);
+            for faults in faults_of(cell) {
+                let best = pairs.entry((&cell.feature, faults)).or_insert(tried);
                 *best = tried.max(*best);
             }
         }
@@ -84,11 +86,15 @@ impl<'a> TriedPairs<'a> {
     }
 
     /// Whether `cell` would try a pair for the first time, or with fewer faults than any run that has failed.
-    pub(super) fn lacks_any_of(&self, cell: &Cell) -> bool {
-        cell.faults.members().any(|nemesis| match self.0.get(&(&cell.feature, nemesis)) {
+    pub(super) fn lacks_any_of(&self, cell: &'a Cell) -> bool {
+        faults_of(cell).any(|faults| match self.0.get(&(&cell.feature, faults)) {
             None => true,
             Some(Tried::InFailingSet(Reverse(size))) => cell.faults.members().len() < *size,
             Some(Tried::WithoutVerdict | Tried::WithoutFailure) => false,
         })
     }
+}
+
+fn faults_of(cell: &Cell) -> impl Iterator<Item = Subject<'_>> {
+    Subject::all_of(cell).filter(|subject| !matches!(subject, Subject::Workload(_)))
 }

@@ -26,6 +26,20 @@ fn the_faults_of_the_operator_soon_run_alone_if_crashes_and_partitions_always_fa
 }
 
 #[test]
+fn a_crash_follows_the_actions_before_any_set_is_repeated_although_every_kill_fails() {
+    let plan = plan(OPERATED, ONE_START);
+    let has_both = |cell: &Cell| cell.faults.contains(Action) && has_any(cell, &[Kill, Power]);
+    for runs in 1..40 {
+        let summary = search(&plan, runs, |cell| has_any(cell, &[Kill, Power]).then_some(Cause::Violation));
+        let is_repeated = |cell: &Cell| 1 < runs_with(&summary, |other| other.faults == cell.faults);
+        assert!(
+            0 < runs_with(&summary, has_both) || !plan.goals.cells.iter().any(is_repeated),
+            "after {runs} runs"
+        );
+    }
+}
+
+#[test]
 fn upgraded_nodes_are_killed_although_every_other_kill_fails() {
     let plan = plan("upgrade.run = 'c'", ONE_START);
     let has_both = |cell: &Cell| cell.faults.contains(Upgrade) && cell.faults.contains(Kill);
