@@ -36,7 +36,7 @@ pub use self::evidence::Evidence;
 pub use self::ledger::Ledger;
 pub use self::needs::{Need, Needs};
 pub use self::relation::{Description, Difference, Doubt, Relation, is_wrong_answer, may_have_one_cause};
-pub use self::retest::{Rate, RetestVerdict, Retested};
+pub use self::retest::{AtFork, Rate, RetestVerdict, Retested};
 use crate::aggregate::identity::Identity;
 use crate::aggregate::signature::Signature;
 use crate::aggregate::symptoms::Symptoms;

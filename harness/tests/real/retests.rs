@@ -16,6 +16,9 @@ pub(crate) const TESTS: &[Test] = &[
     Test::long("another_failure_ends_a_retest_before_the_old_build_is_measured", early_other_failure),
     Test::long("a_failure_that_ends_the_retest_of_another_build_is_a_finding", failure_of_other_build),
     Test::long("a_failure_is_a_finding_from_the_moment_at_which_it_is_announced", announced_failure),
+    Test::long("reruns_that_pass_are_reported_at_once_and_fix_nothing", passed_at_fork),
+    Test::long("an_edit_that_saves_only_the_recorded_run_is_not_fixed", lucky_at_fork),
+    Test::long("a_retest_says_why_the_builds_cannot_be_compared", early_fork),
     Test::long("a_retest_without_time_says_that_the_time_ran_out", out_of_time),
     Test::long("an_exit_with_a_random_name_is_one_finding", random_name),
     Test::long("a_base_that_does_not_start_is_not_compared", base_without_start),
@@ -24,6 +27,8 @@ pub(crate) const TESTS: &[Test] = &[
 ];
 
 const KILL: &str = "fault = 'kill', from = '0.3s', until = '0.4s'";
+
+const POWER_LOSS: &str = "fault = 'power', from = '0.3s', until = '0.4s'";
 
 /// Fails in its second start.
 const SECOND_START_FAILS: &str = "[ -e started ] && echo ALARM corrupt; touch started";
@@ -110,6 +115,70 @@ fn announced_failure() {
     let [entry] = &findings.as_array().expect("it is a list")[..] else { panic!("{findings}") };
     let name = entry["finding"]["name"].as_str().expect("it has a name");
     workdir.call(&format!("replay {name}")).exits(1).says(&["ALARM corrupt"]);
+}
+
+/// A server with a bug that no variation shows: only its second start fails, and only if the first has drawn one number of 4 billion.
+struct RareBug {
+    workdir: Workdir,
+    /// What the two starts of the failing run draw.
+    draws: Vec<String>,
+}
+
+impl RareBug {
+    fn new() -> Self {
+        let mut bug = Self { workdir: Workdir::new(), draws: vec!["0".to_owned()] };
+        describe(&bug.workdir, "kv.toml", "sh server.sh", "");
+        bug.build("", ":");
+        run(&bug.workdir, POWER_LOSS, "--seed 1").exits(0);
+        let printed = bug.workdir.so_far("n1/stdout.log");
+        bug.draws =
+            printed.lines().filter_map(|line| line.strip_prefix("drew ")).map(str::to_owned).collect();
+        bug.build("", "echo bad >state; echo ALARM corrupt");
+        run(&bug.workdir, POWER_LOSS, "--seed 1").exits(1);
+        bug
+    }
+
+    fn build(&self, at_start: &str, at_bug: &str) {
+        let script = format!(
+            "{at_start} draw=$(od -An -N4 -tu4 /dev/urandom); echo drew $draw; \
+             if [ ! -e first ]; then echo $draw >first; sync; elif [ $(cat first) = {} ]; then {at_bug}; fi",
+            self.draws[0]
+        );
+        self.workdir.write("server.sh", script);
+    }
+
+    /// Interrupts a retest when it has printed this `note`.
+    fn retest_until(&self, note: &str) -> Ended {
+        let mut retest = self.workdir.begin("retest latest --budget 1h");
+        assert!(await_that(LIMIT, || retest.errors().contains(note) || retest.is_over()));
+        assert!(retest.errors().contains(note), "{}", retest.errors());
+        retest.signal(Signal::INT);
+        retest.end()
+    }
+}
+
+fn passed_at_fork() {
+    let bug = RareBug::new();
+    bug.build("", "echo fine >state");
+    let line =
+        "when n1 wrote other bytes to state; from there, 10 of 10 reruns failed before, and 0 of 15 now";
+    bug.retest_until(line).exits(2).says(&["UNKNOWN", line]);
+}
+
+fn lucky_at_fork() {
+    let bug = RareBug::new();
+    bug.build("", &format!("echo worse >state; [ $draw = {} ] || echo ALARM corrupt", bug.draws[1]));
+    bug.workdir
+        .call("retest latest")
+        .exits(1)
+        .says(&["NOT FIXED", "10 of 10 reruns failed before, and 1 of 1 now"]);
+    bug.workdir.call("replay latest").exits(1).says(&["exact       1 of 1"]);
+}
+
+fn early_fork() {
+    let bug = RareBug::new();
+    bug.build("echo new >version;", "echo fine >state");
+    bug.retest_until("your build leaves the failing run while the cluster starts, on n1").omits(&["FIXED"]);
 }
 
 fn out_of_time() {

@@ -24,7 +24,7 @@ use crate::RunOptions;
 use crate::runner::executors::runner;
 
 /// The load of a future goes on for this long after the time at which the run showed its failure.
-const AFTER_SHOWN: Duration = Duration::from_secs(2);
+pub(crate) const AFTER_SHOWN: Duration = Duration::from_secs(2);
 
 const ROUNDS_MAX: usize = 12;
 

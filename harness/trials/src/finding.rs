@@ -26,5 +26,5 @@ pub use experiments::Resources;
 pub use file::{localize, read, to_toml, write};
 pub use probes::Moments;
 pub use promise::take_build;
-pub use retest::{Progress, RETEST_TIME, Retest, Stage, first_symptom};
+pub use retest::{Progress, RETEST_TIME, Reruns, Retest, Stage, first_symptom};
 pub use subject::{Origin, Subject};

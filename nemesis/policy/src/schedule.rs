@@ -109,10 +109,11 @@ impl Schedule {
         Some(&self.reactive).filter(|selection| !selection.nemeses().is_empty())
     }
 
-    /// The same up to `branch`, which replaces the branches that are not earlier.
+    /// The same up to `branch`, which replaces the branches that are not earlier, unless it [keeps](Branch::keeps) them.
     pub fn with_branch(mut self, branch: Branch) -> Self {
-        self.branches.retain(|earlier| earlier.at < branch.at);
-        self.branches.push(branch);
+        self.branches.retain(|other| other.at < branch.at || branch.keeps(other));
+        let position = self.branches.partition_point(|other| other.at < branch.at);
+        self.branches.insert(position, branch);
         self
     }
 

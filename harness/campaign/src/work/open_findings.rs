@@ -62,6 +62,7 @@ impl<'b> Scheduler<'b> for OpenFindings<'_, 'b> {
                         run: None,
                         measured: None,
                         other_failure: None,
+                        fork: None,
                     },
                     None,
                 )

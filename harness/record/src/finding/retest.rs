@@ -3,6 +3,7 @@
 use std::fmt;
 use std::ops::Add;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -43,6 +44,20 @@ pub struct Retested {
     /// What the failing run shows, if that is not the bug that was retested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub other_failure: Option<Box<Diagnosis>>,
+    /// If the two builds were compared from the moment at which they first differ.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fork: Option<AtFork>,
+}
+
+/// How often reruns of the failing run have failed, if their timing changes just before the two builds first differ.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AtFork {
+    /// Since the load began.
+    pub at_ns: u64,
+    /// Such as `n1 sent other bytes to n2`.
+    pub difference: String,
+    pub before: Rate,
+    pub now: Rate,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -108,11 +123,28 @@ impl fmt::Display for Rate {
     }
 }
 
+impl fmt::Display for AtFork {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { at_ns, difference, before, now } = self;
+        write!(
+            f,
+            "was the same in both builds until {:.3} s, when {difference}; from there, {} of {} failed before, and {} of {} now",
+            Duration::from_nanos(*at_ns).as_secs_f64(),
+            before.failed,
+            counted(before.attempts, "rerun"),
+            now.failed,
+            now.attempts
+        )
+    }
+}
+
 impl fmt::Display for Retested {
     /// `failed in 14 of 40 attempts before, and in 0 of 43 now`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { before, now, .. } = self;
-        if now.attempts == 0 && before.attempts == 0 {
+        if let Some(fork) = self.fork.as_ref().filter(|fork| 0 < fork.now.failed) {
+            fork.fmt(f)
+        } else if now.attempts == 0 && before.attempts == 0 {
             f.write_str("has had no attempt that counts")
         } else if now.attempts == 0 {
             write!(f, "failed in {before} before, and has had no attempt that counts now")
@@ -139,6 +171,7 @@ mod tests {
             run: None,
             measured: None,
             other_failure: None,
+            fork: None,
         };
         assert_eq!(
             retested.to_string(),

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::io::{self, IsTerminal, Write};
+use std::mem::{Discriminant, discriminant};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -23,7 +24,7 @@ use record::text::quoting::{path, shell};
 use report::terminal::{coloured, print};
 use serde::Serialize;
 use trials::config::settings::SettingsError;
-use trials::finding::{Moments, RETEST_TIME, Retest, Subject};
+use trials::finding::{Moments, Progress, RETEST_TIME, Reruns, Retest, Stage, Subject};
 use trials::{Registry, RunOptions};
 
 use super::{entry_of, observation, resources};
@@ -37,10 +38,13 @@ const BISECT_ABORT: u8 = 130;
 
 const JOBS_MAX: u64 = 64;
 
-const PROGRESS_WIDTH: usize = 90;
+const PROGRESS_WIDTH: usize = 100;
 
 /// The time between two lines of progress in a log.
 const LOG_INTERVAL: Duration = Duration::from_secs(15);
+
+/// A quicker retest shows no progress in a log.
+const LOG_DELAY: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default, Args)]
 #[command(after_help = "Example: tribunal retest lost-append-3f2a")]
@@ -261,15 +265,44 @@ impl Kept {
     }
 }
 
+/// Chooses the lines of progress for a log: after the first second, one for each stage, and one every [`LOG_INTERVAL`].
+struct ProgressLog {
+    /// Its stage, and the time that was left then.
+    last_line: Option<(Discriminant<Stage>, Duration)>,
+    budget: Duration,
+}
+
+impl ProgressLog {
+    fn wants(&mut self, progress: &Progress) -> bool {
+        let stage = discriminant(&progress.stage);
+        let is_due = match self.last_line {
+            None => progress.time_left + LOG_DELAY <= self.budget,
+            Some((last_stage, time_left)) => {
+                last_stage != stage || progress.time_left + LOG_INTERVAL <= time_left
+            }
+        };
+        if is_due {
+            self.last_line = Some((stage, progress.time_left));
+        }
+        is_due
+    }
+}
+
 /// Runs `retest`, and shows where it stands: in one line of a terminal, or else in a line now and then.
 pub(in crate::cli) fn with_progress(retest: Retest<'_>, others: &[Finding]) -> io::Result<Retested> {
     let is_terminal = io::stderr().is_terminal();
-    let mut next_line_at = retest.resources.time.checked_sub(LOG_INTERVAL);
-    let retested = retest.run_beside(others, &mut |progress| {
-        if is_terminal {
+    let mut log = ProgressLog { last_line: None, budget: retest.resources.time };
+    // A bisection compares builds that are far apart, and `--attempts` and `--failures` ask for variations.
+    let is_plain_retest =
+        retest.moments == Moments::Any && retest.attempts_max.is_none() && retest.failures_max <= 1;
+    let reruns = if is_plain_retest { Reruns::Wanted } else { Reruns::Skipped };
+    let retested = retest.run_with(reruns, others, &mut |progress| {
+        if matches!(progress.stage, Stage::Note(_)) {
+            let width = if is_terminal { PROGRESS_WIDTH } else { 0 };
+            show(format_args!("{:width$}\n", progress.to_string()));
+        } else if is_terminal {
             show(format_args!("\r{:PROGRESS_WIDTH$}\r", progress.to_string()));
-        } else if next_line_at.is_some_and(|time_left| progress.time_left <= time_left) {
-            next_line_at = progress.time_left.checked_sub(LOG_INTERVAL);
+        } else if log.wants(&progress) {
             show(format_args!("{progress}\n"));
         }
     });
@@ -318,6 +351,9 @@ pub(in crate::cli) fn in_words(name: &str, retested: &Retested) -> String {
         text += "  No build that fails is at hand, so it is not known how often this case failed before.\n";
     }
     text.extend(retested.reason.iter().map(|reason| format!("  {}\n", plain(reason))));
+    if let Some(fork) = retested.fork.as_ref().filter(|_| retested.run.is_none()) {
+        text += &format!("  the run {fork}\n");
+    }
     text.extend(retested.run.iter().map(|run| format!("  replay    tribunal replay {}\n", shell(run))));
     text
 }

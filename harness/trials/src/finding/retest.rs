@@ -2,10 +2,12 @@
 //! all use it.
 //!
 //! 1. The recorded case runs as it is.
-//! 2. If no rate is known, a few variations run. If none fails in any way, the rate is measured on the [`old_build`].
-//! 3. Variations run until one fails, or until as many have passed as the rate calls for.
-//! 4. The [probes](super::probes) run, in case the fix has only moved a window or raised a limit.
+//! 2. If the failure is rare, or its rate is not known, a few variations run. The command `retest` then compares the builds [`at_fork`].
+//! 3. If no rate is known, it is measured on the [`old_build`].
+//! 4. Variations run until one fails, or until as many have passed as the rate calls for.
+//! 5. The [probes](super::probes) run, in case the fix has only moved a window or raised a limit.
 
+mod at_fork;
 mod old_build;
 mod progress;
 
@@ -18,11 +20,13 @@ use record::aggregate::outcome::Outcome;
 use record::aggregate::symptoms::Symptoms;
 use record::counted;
 use record::finding::{
-    Description, Diagnosis, FaultClass, Finding, Need, Rate, Relation, RetestVerdict, Retested,
+    AtFork, Description, Diagnosis, FaultClass, Finding, Need, Rate, Relation, RetestVerdict, Retested,
 };
 use record::results::{Cause, Results, VerdictKind};
 use record::store::{RunDirectory, files};
 
+pub use self::at_fork::Reruns;
+use self::at_fork::{Compared, is_common};
 use self::old_build::{Measurement, template_in};
 use self::progress::Watch;
 pub use self::progress::{Progress, Stage};
@@ -86,6 +90,8 @@ struct Plan {
     promise: Promise,
     /// `None` unless the rate was measured during this retest.
     measurement: Option<Measurement>,
+    /// `None` unless reruns of the new build have passed or failed.
+    fork: Option<AtFork>,
 }
 
 /// What passing attempts are worth.
@@ -131,13 +137,23 @@ impl Retest<'_> {
 
     /// A failure that one of the `others` may account for does not change the verdict.
     pub fn run_beside(self, others: &[Finding], watch: &mut dyn FnMut(Progress)) -> io::Result<Retested> {
+        self.run_with(Reruns::Skipped, others, watch)
+    }
+
+    /// The same for a user who waits, and whom `reruns` can give an early sign.
+    pub fn run_with(
+        self,
+        reruns: Reruns,
+        others: &[Finding],
+        watch: &mut dyn FnMut(Progress),
+    ) -> io::Result<Retested> {
         let mut plan = self.plan()?;
         let experiments = &mut Experiments::new(&plan.exact, plan.symptom.clone(), self.resources)?;
         experiments.excused = self.excused.clone();
         experiments.findings =
             others.iter().filter(|other| self.subject.has_system_of(other)).cloned().collect();
         let watch = &mut Watch { caller: watch, until: experiments.until };
-        let observed = self.observe(&mut plan, experiments, watch)?;
+        let observed = self.observe(reruns, &mut plan, experiments, watch)?;
         plan.conclude(&observed, experiments)
     }
 
@@ -155,6 +171,7 @@ impl Retest<'_> {
             need: None,
             promise: Promise::of_test(&Case::load(run, self.registry)?.test),
             measurement: None,
+            fork: None,
         };
         let Some(results) = files::optional(Results::read(&run.results()))? else { return Ok(plan) };
         plan.symptom = first_symptom(&results);
@@ -167,6 +184,7 @@ impl Retest<'_> {
 
     fn observe(
         self,
+        reruns: Reruns,
         plan: &mut Plan,
         experiments: &mut Experiments<'_>,
         watch: &mut Watch<'_>,
@@ -190,19 +208,35 @@ impl Retest<'_> {
         }
         let mut early = Observed::default();
         // The uncertainty of a rate with few failures costs more attempts than another measurement.
-        if plan.before().failed < RELIABLE_FAILURES
-            && let Some(recorded) = self.recorded_build()
-        {
+        let is_uncertain = plan.before().failed < RELIABLE_FAILURES;
+        let may_use_fork = reruns == Reruns::Wanted && !is_common(plan.before());
+        if let Some(recorded) = (is_uncertain || may_use_fork).then(|| self.recorded_build()).flatten() {
             early = early_attempts(&plan.template, experiments, watch)?;
             // After another failure, no rate can make the verdict a pass. Only a bisection needs to know more.
             let has_other_failure = !early.seen.others.is_empty() && self.moments == Moments::Any;
             if early.seen.failing.is_some() || has_other_failure {
                 return Ok(early);
             }
-            let template = plan.template.clone();
-            plan.adopt(self.measure(recorded, experiments, watch)?)?;
-            if plan.template != template {
-                early = Observed::default();
+            if may_use_fork {
+                match self.compare_at_fork(recorded, plan, experiments, watch)? {
+                    Compared::Passed(fork) => {
+                        watch.report(Stage::Note(format!("the run {fork}")));
+                        plan.fork = Some(fork);
+                    }
+                    Compared::Failed(fork, seen) => {
+                        plan.fork = Some(fork);
+                        return Ok(Observed { seen: *seen, ..early });
+                    }
+                    Compared::Inconclusive(reason) => watch.report(Stage::Note(reason)),
+                    Compared::Skipped => {}
+                }
+            }
+            if is_uncertain {
+                let template = plan.template.clone();
+                plan.adopt(self.measure(recorded, experiments, watch)?)?;
+                if plan.template != template {
+                    early = Observed::default();
+                }
             }
         }
         let Observed { mut tally, mut seen, took, .. } =
@@ -322,6 +356,7 @@ impl Plan {
             need: strong_needs.max_by_key(|need| need.class()).cloned(),
             promise: Promise::of_test(&stored_test(finding)?),
             measurement: None,
+            fork: None,
         })
     }
 
@@ -361,6 +396,7 @@ impl Plan {
                 .and_then(|measurement| measurement.finding.clone())
                 .map(Box::new),
             other_failure: None,
+            fork: self.fork.clone(),
         };
         if let Probed::OtherFailure(sentence) = probes {
             retested.reason = Some(sentence.clone());

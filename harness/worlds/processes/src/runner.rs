@@ -1,6 +1,7 @@
 //! What series, campaigns, `shrink` and `explain` ask of a world, beyond running one case.
 
 mod explored;
+mod fork;
 mod futures;
 mod search_memory;
 
@@ -21,6 +22,7 @@ use serde::{Deserialize, Serialize};
 use crate::pool::Worker;
 
 pub use explored::{EarlyStop, ExploreOptions, Explored, ExploredRun};
+pub use fork::{Deed, Difference, Fork};
 pub use futures::{CausalityError, FuturePlan, Futures, Past, Round};
 pub use search_memory::SearchMemory;
 
@@ -57,6 +59,12 @@ pub trait Runner: Executor + Debug {
     fn futures<'a>(&self, past: Past<'a>) -> Result<Box<dyn Futures + 'a>, CausalityError> {
         let _ = past;
         Err(io::Error::other("a run that is not deterministic has no futures").into())
+    }
+
+    /// Runs the `old` and the `new` build of a case in `scratch`, up to the time `until` of the load, and compares them.
+    fn find_fork(&self, old: &Case, new: &Case, until: Duration, scratch: &Store) -> io::Result<Fork> {
+        let _ = (old, new, until, scratch);
+        Err(io::Error::other("only simulated processes can be compared"))
     }
 
     /// The schedule that repeats the run of `case` in `directory` exactly, as far as any does.

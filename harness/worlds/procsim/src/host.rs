@@ -137,6 +137,8 @@ pub(crate) struct Shared {
     pub(crate) coverage: Coverage,
     pub(crate) function_log: Option<FunctionLog>,
     pub(crate) call_watch: Option<CallWatch>,
+    /// `None` unless they are logged.
+    pub(crate) outputs: Option<Vec<crate::Output>>,
     /// The environment variable that marks the programs under test. Without one, all are.
     pub(crate) variable_under_test: Option<&'static str>,
     pub(crate) cpus_of_go: u8,

@@ -28,6 +28,7 @@ use crate::disk::Disk;
 use crate::host::{Host, Shared};
 use crate::inputs::Inputs;
 use crate::net::{Capture, LATENCY_MIN, Network, Packet};
+use crate::outputs::{Effect, Output, digest};
 use crate::profile::Profiler;
 use crate::readiness::Change;
 use crate::spin::Detector;
@@ -111,6 +112,7 @@ impl Simulation {
                 coverage: Coverage::default(),
                 function_log: None,
                 call_watch: None,
+                outputs: None,
                 variable_under_test: None,
                 cpus_of_go: 1,
                 has_go_counted_cpus: false,
@@ -543,6 +545,10 @@ impl Simulation {
             self.shared.trace.add_bytes(packet.body.payload());
             if let Some(capture) = &mut self.capture {
                 capture.note_departure(host.now, id, &packet);
+            }
+            if let Some(outputs) = self.shared.outputs.as_mut().filter(|_| packet.to != id) {
+                let send = Effect::Send { to: packet.to, digest: digest(packet.body.payload()) };
+                outputs.push(Output::new(host.now, id, send));
             }
             self.network.send(host.now, id, packet);
         }

@@ -4,6 +4,7 @@
 //! * `run` simulates one case, and leaves the same files as a real run, with what a replay is compared with.
 //! * `snapshots` keeps a started cluster, and `branches` continues copies of a run. Both fork, through `children`.
 //! * `search` chooses the branches of a series, and `futures` those of `explain`.
+//! * `comparison` finds where two builds begin to differ.
 //! * [`debug`] replays a run up to a moment.
 //!
 //! The rest of the program uses them through [`Tracer`].
@@ -11,6 +12,7 @@
 
 mod branches;
 mod children;
+mod comparison;
 pub mod debug;
 mod explore;
 mod futures;

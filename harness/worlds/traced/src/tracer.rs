@@ -8,12 +8,13 @@ use std::time::Duration;
 use engine::{Case, Executor, StoredRun, SystemLookup};
 use nemesis_policy::Schedule;
 use processes::pool::Worker;
-use processes::runner::{CausalityError, ExploreOptions, Explored, Futures, Past, Runner};
+use processes::runner::{CausalityError, ExploreOptions, Explored, Fork, Futures, Past, Runner};
 use record::results::{Repetition, Results};
 use record::store::tidy::remove_run;
 use record::store::{RunDirectory, Store, layout};
 use report::progress_bar::ProgressMode;
 
+use crate::comparison::OutputLog;
 use crate::futures::FromSnapshots;
 use crate::run::{self, Purpose, Replay, WantedClues, run_again};
 use crate::snapshots::Snapshots;
@@ -111,6 +112,11 @@ impl Runner for Tracer {
 
     fn futures<'a>(&self, past: Past<'a>) -> Result<Box<dyn Futures + 'a>, CausalityError> {
         Ok(Box::new(FromSnapshots::new(self.cases.clone(), past)?))
+    }
+
+    fn find_fork(&self, old: &Case, new: &Case, until: Duration, scratch: &Store) -> io::Result<Fork> {
+        let old = OutputLog::record(&self.cases, old, until, scratch)?;
+        Ok(old.fork_with(&OutputLog::record(&self.cases, new, until, scratch)?))
     }
 
     fn exact_schedule(&self, case: &Case, directory: &RunDirectory) -> io::Result<Schedule> {

@@ -21,6 +21,12 @@ pub enum Continuation {
     /// The node that is about to do something is interrupted, and the reactive nemesis tries to expose the damage. Then the load ends.
     Interrupt(Interruption),
     WithoutNewFaults(Remainder),
+    /// The nemesis, the workload and the later branches go on. Only threads, latencies and random bytes follow `seed`, and the load ends
+    /// at `until`.
+    NewTiming {
+        seed: u64,
+        until: Duration,
+    },
 }
 
 /// How a node is interrupted.
@@ -55,6 +61,16 @@ impl Branch {
     /// A branch that interrupts a node.
     pub const fn interrupting(at: Duration, interruption: Interruption) -> Self {
         Self { at, continuation: Continuation::Interrupt(interruption) }
+    }
+
+    /// A branch that keeps the later faults. See [`Continuation::NewTiming`].
+    pub const fn with_new_timing(at: Duration, seed: u64, until: Duration) -> Self {
+        Self { at, continuation: Continuation::NewTiming { seed, until } }
+    }
+
+    /// Whether a `later` branch of the run is still taken after this one.
+    pub fn keeps(&self, later: &Self) -> bool {
+        matches!(self.continuation, Continuation::NewTiming { .. }) && self.at < later.at
     }
 
     /// A branch after which no fault begins. See [`Remainder`].

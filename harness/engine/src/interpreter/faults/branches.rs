@@ -89,7 +89,8 @@ impl Faults {
         if self.branches.last_look != Some(now) {
             self.branches.last_look = Some(now);
             if let Some(branch) = context.world.branch(offer.map(|how| Branch::interrupting(now, how)))? {
-                self.branches.pending = vec![branch];
+                self.branches.pending.retain(|later| branch.keeps(later));
+                self.branches.pending.push(branch);
             }
             if let Some(branch) = self.branches.pending.pop_if(|branch| branch.at <= now) {
                 self.take(branch, context)?;
@@ -137,6 +138,12 @@ impl Faults {
                 }
             }
             Continuation::WithoutNewFaults(remainder) => self.begin_no_more(&remainder, context),
+            Continuation::NewTiming { seed, until } => {
+                context.world.reseed(seed);
+                if matches!(self.branches.load_end, LoadEnd::AtTimeLimit) {
+                    self.branches.load_end = LoadEnd::At(until);
+                }
+            }
         }
         Ok(())
     }

@@ -18,6 +18,7 @@ use crate::disk::{Change, Disk};
 use crate::error::StepError;
 use crate::hardware_rng::Code;
 use crate::host::{Event, Outcome, Step, Wait};
+use crate::outputs::{Effect, Output, digest};
 use crate::procfs;
 use crate::root_inodes::is_in_root;
 use crate::tracee::Call;
@@ -162,7 +163,26 @@ impl Step<'_> {
         if is_synchronous {
             disk.sync_range(inode, end - length..end)?;
         }
+        if self.shared.outputs.is_some() {
+            let digest = digest((end, self.bytes_written(call, length as usize)?));
+            self.log_output(Effect::Write { file: name, digest });
+        }
         Ok(Outcome::Return(result))
+    }
+
+    /// The first `length` bytes in the buffers of a write.
+    fn bytes_written(&self, call: Call, length: usize) -> Result<Vec<u8>, StepError> {
+        let mut bytes = Vec::with_capacity(length);
+        for buffer in self.buffers(call)? {
+            bytes.extend(self.thread.tracee.read(buffer.address, buffer.length.min(length - bytes.len()))?);
+        }
+        Ok(bytes)
+    }
+
+    fn log_output(&mut self, effect: Effect) {
+        if let Some(outputs) = &mut self.shared.outputs {
+            outputs.push(Output::new(self.host.now, self.host.id, effect));
+        }
     }
 
     /// The bytes of the file that a write is about to change.
@@ -228,6 +248,9 @@ impl Step<'_> {
             self.note_in_flight(FileOp::Sync, inode, None);
             if let Some(wait) = self.announce(FileOp::Sync, &name) {
                 return Ok(wait);
+            }
+            if self.thread.progress.deadline.is_none() {
+                self.log_output(Effect::Sync { file: name });
             }
         }
         if self.thread.progress.deadline.is_none() {

@@ -4,7 +4,7 @@ use super::Simulation;
 use crate::code::entries::FunctionLog;
 use crate::net::Capture;
 use crate::watch::CallWatch;
-use crate::{CapturedPacket, EnteredFunction, Entries, HostId, WatchConfig, WatchedCall};
+use crate::{CapturedPacket, EnteredFunction, Entries, HostId, Output, WatchConfig, WatchedCall};
 
 impl Simulation {
     /// From now on, packets between hosts are kept. Those of connections that are open already are left out.
@@ -15,6 +15,15 @@ impl Simulation {
     /// `None` if they are not captured.
     pub fn packets(&self) -> Option<impl Iterator<Item = &CapturedPacket>> {
         self.capture.as_ref().map(|capture| capture.packets.iter())
+    }
+
+    pub fn log_outputs(&mut self) {
+        self.shared.outputs.get_or_insert_with(Vec::new);
+    }
+
+    /// All since [`Self::log_outputs`].
+    pub fn outputs(&self) -> &[Output] {
+        self.shared.outputs.as_deref().unwrap_or_default()
     }
 
     /// From now on, these `entries` into the own functions of the programs under test on these `hosts` are logged.

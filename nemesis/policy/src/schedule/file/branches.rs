@@ -18,6 +18,8 @@ pub(super) struct RawBranch {
     until: Option<String>,
     #[serde(default)]
     ends: BTreeMap<String, String>,
+    #[serde(default, rename = "keeps-faults")]
+    keeps_faults: bool,
 }
 
 pub(super) struct WrittenBranch<'a>(pub(super) &'a Branch);
@@ -27,10 +29,16 @@ impl RawBranch {
         let time = |text: &str| text.parse::<Span>().map(|span| span.0).map_err(|error| error.to_string());
         let at = time(&self.at)?;
         match (self.interrupt, self.seed, self.until) {
-            (Some(how), None, None) if self.ends.is_empty() => {
+            (Some(how), None, None) if self.ends.is_empty() && !self.keeps_faults => {
                 let how =
                     how.parse().map_err(|_| format!("{how:?} is not kill, power, stall or stall-thread"))?;
                 Ok(Branch::interrupting(at, how))
+            }
+            (None, Some(seed), Some(until)) if self.keeps_faults => {
+                if !self.ends.is_empty() {
+                    return Err("with `keeps-faults`, it has no `ends`".to_owned());
+                }
+                Ok(Branch::with_new_timing(at, seed, time(&until)?))
             }
             (None, Some(seed), Some(until)) => {
                 let end = |(id, end): (&String, &String)| {
@@ -50,6 +58,9 @@ impl fmt::Display for WrittenBranch<'_> {
         writeln!(f, "[[branch]]\nat = \"{}\"", Span(self.0.at))?;
         match &self.0.continuation {
             Continuation::Interrupt(how) => writeln!(f, "interrupt = \"{how}\""),
+            Continuation::NewTiming { seed, until } => {
+                writeln!(f, "seed = {seed}\nuntil = \"{}\"\nkeeps-faults = true", Span(*until))
+            }
             Continuation::WithoutNewFaults(Remainder { seed, ends, until }) => {
                 writeln!(f, "seed = {seed}\nuntil = \"{}\"", Span(*until))?;
                 ends.iter().try_for_each(|(id, end)| writeln!(f, "ends.{id} = \"{}\"", Span(*end)))

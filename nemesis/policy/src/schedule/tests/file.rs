@@ -423,6 +423,9 @@ fn branches_are_read_back_and_replace_the_later_ones() {
         assert_eq!(both.branches().len(), 2);
         assert_eq!(parse(&both.to_string()), Ok(both.clone()));
         let earlier = Branch::interrupting(at(5), Interruption::Stall);
+        let retimed = both.clone().with_branch(Branch::with_new_timing(at(5), 7, at(9_000_000_000)));
+        assert_eq!(retimed.branches()[1..], *both.branches());
+        assert_eq!(parse(&retimed.to_string()), Ok(retimed));
         assert_eq!(both.with_branch(earlier.clone()).branches(), [earlier]);
     }
 }
