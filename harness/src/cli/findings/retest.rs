@@ -351,7 +351,9 @@ pub(in crate::cli) fn in_words(name: &str, retested: &Retested) -> String {
         text += "  No build that fails is at hand, so it is not known how often this case failed before.\n";
     }
     text.extend(retested.reason.iter().map(|reason| format!("  {}\n", plain(reason))));
-    if let Some(fork) = retested.fork.as_ref().filter(|_| retested.run.is_none()) {
+    if retested.run.is_none()
+        && let Some(fork) = &retested.fork
+    {
         text += &format!("  the run {fork}\n");
     }
     text.extend(retested.run.iter().map(|run| format!("  replay    tribunal replay {}\n", shell(run))));

@@ -96,6 +96,15 @@ impl<'a> Experiments<'a> {
         if self.is_interrupted() { Duration::ZERO } else { self.until.saturating_sub(machine_time()) }
     }
 
+    /// Gives a `step` at most this `share` of the remaining time.
+    pub(super) fn within<T>(&mut self, share: f64, step: impl FnOnce(&mut Self) -> T) -> T {
+        let until = self.until;
+        self.until -= self.time_left().mul_f64(1.0 - share);
+        let result = step(self);
+        self.until = until;
+        result
+    }
+
     /// Resources for a diagnosis that takes this `share` of the remaining time, and whose runs are not kept.
     pub(super) fn part_of_resources(&self, share: f64) -> Resources {
         let time = self.time_left().mul_f64(share);

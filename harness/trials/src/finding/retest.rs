@@ -2,7 +2,7 @@
 //! all use it.
 //!
 //! 1. The recorded case runs as it is.
-//! 2. If the failure is rare, or its rate is not known, a few variations run. The command `retest` then compares the builds [`at_fork`].
+//! 2. If the failure is rare, or its rate is not known, a few variations run. `retest` and `replay` then compare the builds [`at_fork`].
 //! 3. If no rate is known, it is measured on the [`old_build`].
 //! 4. Variations run until one fails, or until as many have passed as the rate calls for.
 //! 5. The [probes](super::probes) run, in case the fix has only moved a window or raised a limit.
@@ -26,7 +26,7 @@ use record::results::{Cause, Results, VerdictKind};
 use record::store::{RunDirectory, files};
 
 pub use self::at_fork::Reruns;
-use self::at_fork::{Compared, is_common};
+use self::at_fork::{Compared, RERUNS_SHARE, is_common};
 use self::old_build::{Measurement, template_in};
 use self::progress::Watch;
 pub use self::progress::{Progress, Stage};
@@ -218,7 +218,10 @@ impl Retest<'_> {
                 return Ok(early);
             }
             if may_use_fork {
-                match self.compare_at_fork(recorded, plan, experiments, watch)? {
+                let compared = experiments.within(RERUNS_SHARE, |experiments| {
+                    self.compare_at_fork(recorded, plan, experiments, watch)
+                });
+                match compared? {
                     Compared::Passed(fork) => {
                         watch.report(Stage::Note(format!("the run {fork}")));
                         plan.fork = Some(fork);

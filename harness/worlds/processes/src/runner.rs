@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 use crate::pool::Worker;
 
 pub use explored::{EarlyStop, ExploreOptions, Explored, ExploredRun};
-pub use fork::{Deed, Difference, Fork};
+pub use fork::{Difference, Fork, SideEffect};
 pub use futures::{CausalityError, FuturePlan, Futures, Past, Round};
 pub use search_memory::SearchMemory;
 

@@ -546,7 +546,9 @@ impl Simulation {
             if let Some(capture) = &mut self.capture {
                 capture.note_departure(host.now, id, &packet);
             }
-            if let Some(outputs) = self.shared.outputs.as_mut().filter(|_| packet.to != id) {
+            if packet.to != id
+                && let Some(outputs) = &mut self.shared.outputs
+            {
                 let send = Effect::Send { to: packet.to, digest: digest(packet.body.payload()) };
                 outputs.push(Output::new(host.now, id, send));
             }

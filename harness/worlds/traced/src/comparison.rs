@@ -9,7 +9,7 @@ use contract::World;
 use engine::Case;
 use histories::plain;
 use nemesis_policy::schedule::Branch;
-use processes::runner::{Deed, Difference, Fork, create_beside_others};
+use processes::runner::{Difference, Fork, SideEffect, create_beside_others};
 use procsim::{Effect, HostId, MONOTONIC_AT_START, Output};
 use record::store::Store;
 use replication::NodeId;
@@ -100,10 +100,10 @@ impl OutputLog {
         let (output, difference) = match (added, omitted) {
             // After an omission, the next output may come much later, and be only its consequence.
             (Some(added), Some(omitted)) if added.host != omitted.host && omitted.time < added.time => {
-                (omitted, Difference::Omits(self.deed(&omitted.effect)))
+                (omitted, Difference::Omits(self.side_effect(&omitted.effect)))
             }
-            (Some(added), _) => (added, Difference::Does(new.deed(&added.effect))),
-            (None, Some(omitted)) => (omitted, Difference::Omits(self.deed(&omitted.effect))),
+            (Some(added), _) => (added, Difference::Does(new.side_effect(&added.effect))),
+            (None, Some(omitted)) => (omitted, Difference::Omits(self.side_effect(&omitted.effect))),
             (None, None) => (earliest, Difference::Timing),
         };
         let node = self.name(output.host);
@@ -122,11 +122,11 @@ impl OutputLog {
         *self.hosts.get(usize::from(host.0)).or(self.hosts.last()).expect("there is a host for the clients")
     }
 
-    fn deed(&self, effect: &Effect) -> Deed {
+    fn side_effect(&self, effect: &Effect) -> SideEffect {
         match effect {
-            Effect::Send { to, .. } => Deed::Send { to: self.name(*to) },
-            Effect::Write { file, .. } => Deed::Write { file: plain(file) },
-            Effect::Sync { file } => Deed::Sync { file: plain(file) },
+            Effect::Send { to, .. } => SideEffect::Send { to: self.name(*to) },
+            Effect::Write { file, .. } => SideEffect::Write { file: plain(file) },
+            Effect::Sync { file } => SideEffect::Sync { file: plain(file) },
         }
     }
 }
@@ -140,7 +140,7 @@ mod tests {
     use super::*;
 
     fn node(name: &str) -> NodeId {
-        name.parse().unwrap()
+        name.parse().expect("it is the name of a node")
     }
 
     /// n1 sends these bytes to n2 at these milliseconds. The load begins after the first message, and can branch after each.
@@ -169,7 +169,7 @@ mod tests {
             node: node("n1"),
             difference,
         };
-        let send = Deed::Send { to: node("n2") };
+        let send = SideEffect::Send { to: node("n2") };
         let fork = |messages| old.fork_with(&log(messages));
         assert_eq!(old.fork_with(&old), Fork::None);
         assert_eq!(fork(&[(101, 1), (200, 2)]), Fork::InStart { node: node("n1") });

@@ -34,7 +34,7 @@ use crate::shrink::exact_schedule;
 const COMMON_RATE_MIN: f64 = 0.2;
 
 /// The share of the remaining time that the comparison may take. The verdict needs the rest.
-const TIME_SHARE: f64 = 0.2;
+pub(super) const RERUNS_SHARE: f64 = 0.2;
 
 /// 8 of 10 reruns of the old build must fail, and 15 of the new one must pass.
 const OLD_RERUNS: u64 = 10;
@@ -58,7 +58,7 @@ pub(super) enum Compared {
     Failed(AtFork, Box<Seen>),
     /// Reruns say nothing, for this reason.
     Inconclusive(String),
-    /// The failure is common, or is not one of simulated processes.
+    /// The run cannot be repeated with both builds, or the user has interrupted that.
     Skipped,
 }
 
@@ -73,20 +73,6 @@ struct Original {
 
 impl Retest<'_> {
     pub(super) fn compare_at_fork(
-        self,
-        recorded: &RunDirectory,
-        plan: &Plan,
-        experiments: &mut Experiments<'_>,
-        watch: &mut Watch<'_>,
-    ) -> io::Result<Compared> {
-        let until = experiments.until;
-        experiments.until -= experiments.time_left().mul_f64(1.0 - TIME_SHARE);
-        let compared = self.compare(recorded, plan, experiments, watch);
-        experiments.until = until;
-        compared
-    }
-
-    fn compare(
         self,
         recorded: &RunDirectory,
         plan: &Plan,
@@ -124,9 +110,11 @@ impl Retest<'_> {
             return Ok(out_of_time());
         }
         if before.failed < OLD_FAILURES_MIN {
-            return Ok(too_early(&format!(
-                "at {:.3} s, when {difference} and the failure is not yet decided",
-                at.as_secs_f64()
+            return Ok(Compared::Inconclusive(format!(
+                "the builds first differ at {:.3} s, when {difference}; from there, only {} of {} reruns of the build with the bug failed",
+                at.as_secs_f64(),
+                before.failed,
+                before.attempts
             )));
         }
         let (tally, seen) = original.rerun_new_build(&new, branch_at, experiments, watch)?;
@@ -135,7 +123,9 @@ impl Retest<'_> {
             Compared::Failed(at_fork, Box::new(seen))
         } else if NEW_RERUNS <= tally.rate.attempts {
             Compared::Passed(at_fork)
-        } else if let Some(miss) = seen.last_miss.filter(|_| !experiments.time_left().is_zero()) {
+        } else if !experiments.time_left().is_zero()
+            && let Some(miss) = seen.last_miss
+        {
             Compared::Inconclusive(format!(
                 "too few reruns of the failing run count; in the last one, {miss}"
             ))
@@ -144,7 +134,7 @@ impl Retest<'_> {
         })
     }
 
-    /// `None` if reruns are not needed, or not possible.
+    /// `None` if the run cannot be repeated with the build under test.
     fn original(
         self,
         recorded: &RunDirectory,
@@ -156,10 +146,10 @@ impl Retest<'_> {
         let are_comparable = case.test.execution().has_snapshots()
             && current.execution().has_snapshots()
             && case.test.own == current.own;
-        let Some(symptom) = plan.symptom.as_ref().filter(|_| are_comparable && !is_common(plan.before()))
-        else {
+        if !are_comparable {
             return Ok(None);
-        };
+        }
+        let Some(symptom) = &plan.symptom else { return Ok(None) };
         let Some(results) = files::optional(Results::read(&recorded.results()))? else { return Ok(None) };
         let Ok(failure) = failure_with(symptom, &results) else { return Ok(None) };
         let schedule = exact_schedule(&case, recorded)?;

@@ -60,12 +60,10 @@ impl Retest<'_> {
         experiments: &mut Experiments<'_>,
         watch: &mut Watch<'_>,
     ) -> io::Result<Measurement> {
-        let until = experiments.until;
-        experiments.until -= experiments.time_left().mul_f64(1.0 - TIME_SHARE);
-        let finding = self.finding_of(recorded, experiments, watch);
-        let is_out_of_time = experiments.time_left().is_zero();
-        experiments.until = until;
-        Ok(Measurement { finding: finding?, is_out_of_time })
+        experiments.within(TIME_SHARE, |experiments| {
+            let finding = self.finding_of(recorded, experiments, watch)?;
+            Ok(Measurement { finding, is_out_of_time: experiments.time_left().is_zero() })
+        })
     }
 
     fn finding_of(

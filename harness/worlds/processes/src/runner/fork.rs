@@ -28,13 +28,13 @@ pub enum Difference {
     /// Both builds do the same, but at other times or in another order.
     Timing,
     /// The old build never does that.
-    Does(Deed),
+    Does(SideEffect),
     /// Only the old build does that.
-    Omits(Deed),
+    Omits(SideEffect),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Deed {
+pub enum SideEffect {
     Send { to: NodeId },
     Write { file: String },
     Sync { file: String },
@@ -45,12 +45,12 @@ impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Timing => write!(f, "did the same at another time"),
-            Self::Does(Deed::Send { to }) => write!(f, "sent other bytes to {to}"),
-            Self::Does(Deed::Write { file }) => write!(f, "wrote other bytes to {file}"),
-            Self::Does(Deed::Sync { file }) => write!(f, "synced {file}"),
-            Self::Omits(Deed::Send { to }) => write!(f, "left out a message to {to}"),
-            Self::Omits(Deed::Write { file }) => write!(f, "left out a write to {file}"),
-            Self::Omits(Deed::Sync { file }) => write!(f, "left out a sync of {file}"),
+            Self::Does(SideEffect::Send { to }) => write!(f, "sent other bytes to {to}"),
+            Self::Does(SideEffect::Write { file }) => write!(f, "wrote other bytes to {file}"),
+            Self::Does(SideEffect::Sync { file }) => write!(f, "synced {file}"),
+            Self::Omits(SideEffect::Send { to }) => write!(f, "left out a message to {to}"),
+            Self::Omits(SideEffect::Write { file }) => write!(f, "left out a write to {file}"),
+            Self::Omits(SideEffect::Sync { file }) => write!(f, "left out a sync of {file}"),
         }
     }
 }
