@@ -1,6 +1,7 @@
 //! The pages of the documentation. They are part of the program, so whoever installed it has those of its version.
 
 use std::borrow::Cow;
+use std::sync::LazyLock;
 
 use pulldown_cmark::{CodeBlockKind, Event, OffsetIter, Options, Parser, Tag, TagEnd};
 
@@ -12,53 +13,135 @@ pub struct Page {
     text: &'static str,
 }
 
-/// All pages. `build.rs` lists them.
+/// What `tribunal help NAME` prints: a whole page, or one section with its subsections.
+#[derive(Debug, Clone)]
+pub struct Topic {
+    /// The name of the page, or the anchor of the section's heading.
+    pub name: String,
+    pub page: Page,
+    text: &'static str,
+}
+
+/// All pages, those of the manual first. `build.rs` lists them.
 pub const ALL: &[Page] = include!(concat!(env!("OUT_DIR"), "/pages.rs"));
 
+/// All pages, and then all sections. If two have the same name, `help` prints the first.
+pub static TOPICS: LazyLock<Vec<Topic>> = LazyLock::new(|| {
+    let pages = ALL.iter().map(|&page| Topic { name: page.name().to_owned(), page, text: page.text });
+    pages.chain(ALL.iter().filter(|page| page.is_markdown()).flat_map(|page| page.sections())).collect()
+});
+
 /// Pages that have another name than their file, because it says more, or is that of a command.
-const NAMES: [(&str, &str); 5] = [
+const NAMES: [(&str, &str); 3] = [
     ("README.md", "pages"),
     ("how-to/maelstrom.md", "maelstrom-programs"),
-    ("reference/any-system.md", "manifest"),
-    ("reference/campaign.md", "campaigns"),
     ("reference/nemesis.md", "faults"),
 ];
 
-/// The names of pages that were merged into others, each with the page that has its text.
-const MERGED: [(&str, &str); 4] = [
+/// Short names that messages and earlier releases use, each with the page or section that it stands for.
+const SYNONYMS: [(&str, &str); 32] = [
     ("blind-spots", "coverage"),
-    ("search-policy", "searching"),
-    ("simulate", "simulation"),
-    ("unknown", "verdicts"),
+    ("branches", "branches-and-snapshots"),
+    ("builtin-workloads", "built-in-workloads"),
+    ("checker", "how-histories-are-checked"),
+    ("choose", "four-commands"),
+    ("clients", "built-in-clients"),
+    ("comparison", "compared-with-other-tools"),
+    ("compose", "compose-files"),
+    ("detection", "flaw-detection"),
+    ("environment", "environment-variables"),
+    ("exact-replay", "replay-a-run"),
+    ("fix-a-bug", "fix"),
+    ("json", "json-output"),
+    ("kafka", "kafka-style-logs"),
+    ("lab", "the-sandbox"),
+    ("operate", "maintenance-and-upgrades"),
+    ("process-simulation", "simulation"),
+    ("real-bug", "is-it-a-real-bug"),
+    ("roles", "services-and-roles"),
+    ("runtimes", "supported-runtimes"),
+    ("rust-protocols", "options-of-a-rust-test"),
+    ("sandbox", "the-sandbox"),
+    ("scenarios", "how-faults-are-chosen"),
+    ("search-policy", "what-a-search-tries"),
+    ("share", "share-a-failure"),
+    ("simulate", "rust-protocols-and-built-in-systems"),
+    ("stability", "what-is-stable"),
+    ("systems", "real-systems"),
+    ("understand", "debug"),
+    ("unknown", "what-to-do-about-unknown"),
+    ("unreached", "unreached-code"),
+    ("your-workload", "tutorial-write-your-own-workload"),
 ];
 
 impl Page {
     /// The word after `tribunal help`.
     pub fn name(self) -> &'static str {
         let special = NAMES.iter().find(|(path, _)| *path == self.path);
-        let file = self.path.rsplit('/').next().unwrap_or(self.path);
-        special.map_or(file.trim_end_matches(".md"), |(_, name)| name)
+        special.map_or(file_name(self.path).trim_end_matches(".md"), |(_, name)| name)
     }
 
-    /// The page called `name`, or the one into which it was merged.
-    pub fn named(name: &str) -> Option<Self> {
-        let merged = MERGED.iter().find(|(former, _)| *former == name);
-        let name = merged.map_or(name, |(_, current)| current);
-        ALL.iter().copied().find(|page| page.name() == name)
+    /// False for an example file, such as a manifest.
+    pub fn is_markdown(self) -> bool {
+        self.path.ends_with(".md")
     }
 
-    /// Its text for a terminal: a link to another page becomes the command that prints that page.
-    pub fn text(self) -> Cow<'static, str> {
-        if self.path.ends_with(".md") {
-            Cow::Owned(without_tables(&with_commands(self.text)))
+    /// One topic for each heading below the title. It ends at the next heading of the same or a higher level.
+    fn sections(self) -> Vec<Topic> {
+        let headings = headings(self.text);
+        let section = |(index, heading): (usize, &Heading)| {
+            let next = headings[index + 1..].iter().find(|next| next.level <= heading.level);
+            let end = next.map_or(self.text.len(), |next| next.start);
+            Topic { name: anchor(heading.title), page: self, text: &self.text[heading.start..end] }
+        };
+        headings.iter().enumerate().map(section).collect()
+    }
+}
+
+impl Topic {
+    /// The page or section called `name`.
+    pub fn named(name: &str) -> Option<&'static Self> {
+        let synonym = SYNONYMS.iter().find(|(short, _)| *short == name);
+        let name = synonym.map_or(name, |(_, full)| full);
+        TOPICS.iter().find(|topic| topic.name == name)
+    }
+
+    /// Its text for a terminal: a link to a page or a section becomes the command that prints it.
+    pub fn text(&self) -> Cow<'static, str> {
+        if self.page.is_markdown() {
+            Cow::Owned(without_tables(&with_commands(self.text, self.page)))
         } else {
             self.text.into()
         }
     }
 }
 
-/// `text` with each `[words](../reference/nemesis.md)` as `words (tribunal help faults)`. Images, and links to other files, become their words.
-fn with_commands(text: &str) -> String {
+struct Heading {
+    /// The offset of its line in the page.
+    start: usize,
+    level: usize,
+    title: &'static str,
+}
+
+/// The headings from `##` on. A line with a single `#` is the title of the page, or a comment in an example.
+fn headings(text: &'static str) -> Vec<Heading> {
+    let heading = |(newline, _): (usize, &str)| {
+        let start = newline + 1;
+        let (marks, title) = text[start..].lines().next()?.split_once(' ')?;
+        Some(Heading { start, level: marks.len(), title })
+    };
+    text.match_indices("\n##").filter_map(heading).collect()
+}
+
+/// The name by which links refer to a heading, as on GitHub and in mdBook.
+fn anchor(title: &str) -> String {
+    let words = title.to_lowercase().replace(' ', "-");
+    words.replace(|letter: char| !letter.is_alphanumeric() && !"-_".contains(letter), "")
+}
+
+/// `text` of `page` with each `[words](../reference/nemesis.md)` as `words (tribunal help faults)`. Images, and links to other files,
+/// become their words.
+fn with_commands(text: &str, page: Page) -> String {
     let mut shown = String::new();
     let mut copied = 0;
     let mut events = parse(text);
@@ -69,8 +152,8 @@ fn with_commands(text: &str) -> String {
         };
         shown += &text[copied..range.start];
         shown += content(text, &mut events, tag.to_end());
-        if let Some(page) = linked(target) {
-            shown += &format!(" (tribunal help {})", page.name());
+        if let Some(name) = linked(target, page) {
+            shown += &format!(" (tribunal help {name})");
         } else if target.contains("://") {
             shown += &format!(" ({target})");
         }
@@ -137,12 +220,20 @@ fn definition(head: &[String], row: &[String]) -> String {
     head.iter().zip(row).enumerate().map(line).collect()
 }
 
-/// The page to which a link leads.
-fn linked(target: &str) -> Option<Page> {
-    let path = target.split('#').next()?.trim_start_matches("../");
-    let file = |path: &str| path.rsplit('/').next().map(str::to_owned);
+/// The name for `tribunal help` of a link's target: that of its section, unless the name would print another one, or else that of its page.
+fn linked(target: &str, from: Page) -> Option<&str> {
+    let (path, anchor) = target.split_once('#').unwrap_or((target, ""));
+    let file = file_name(if path.is_empty() { from.path } else { path });
+    let page = ALL.iter().find(|page| file_name(page.path) == file)?;
+    if Topic::named(anchor).is_some_and(|section| section.page.path == page.path) {
+        return Some(anchor);
+    }
     // Every directory has a README, and only one is a page.
-    ALL.iter().copied().find(|page| !path.ends_with("README.md") && file(page.path) == file(path))
+    (file != "README.md").then(|| page.name())
+}
+
+fn file_name(path: &str) -> &str {
+    path.rsplit('/').next().unwrap_or(path)
 }
 
 #[cfg(test)]
@@ -156,7 +247,7 @@ mod tests {
         let programs: Vec<&str> = words.filter(|word| word.ends_with(".py")).collect();
         assert!(programs.contains(&"redis-waitaof.py"), "{programs:?}");
         for program in programs {
-            assert!(Page::named(program).is_some(), "{program}");
+            assert!(Topic::named(program).is_some(), "{program}");
         }
     }
 
@@ -176,9 +267,12 @@ mod tests {
 
     #[test]
     fn links_become_commands_or_words() {
-        let check = |text: &str, expected: &str| assert_eq!(with_commands(text), expected);
+        let page = Topic::named("faults").expect("it is a page").page;
+        let check = |text: &str, expected: &str| assert_eq!(with_commands(text, page), expected);
+        check("[Churn](../reference/nemesis.md#churn)", "Churn (tribunal help churn)");
+        check("[Churn](#churn)", "Churn (tribunal help churn)");
         check(
-            "See [faults](../reference/nemesis.md#families), then [x].",
+            "See [faults](../reference/nemesis.md), then [x].",
             "See faults (tribunal help faults), then [x].",
         );
         check("[build it](../../README.md)", "build it");

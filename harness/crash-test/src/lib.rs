@@ -1,4 +1,4 @@
-//! `tribunal crash`: tests a storage engine at every crash point (`docs/reference/crash-testing.md`).
+//! `tribunal crash`: tests a storage engine at every crash point (`docs/tutorial/crash-safety.md`).
 //!
 //! The workload runs once, on a disk that records a snapshot before each file operation. At each of these crash points, `choices` lists
 //! which unsynced operations may have arrived, and the disk model of `disks` turns a choice into a state. The `checker` mounts each distinct

@@ -1,6 +1,6 @@
 //! The manifest: the description of a system, written by its user.
 //!
-//! `docs/reference/any-system.md` is the reference of its keys; `manifest.schema.json` describes them to editors.
+//! `docs/reference/manifest.md` is the reference of its keys; `manifest.schema.json` describes them to editors.
 
 mod client;
 mod command_line;

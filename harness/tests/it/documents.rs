@@ -142,7 +142,8 @@ fn every_link_leads_to_a_file_and_a_heading() {
 
 #[test]
 fn the_table_of_anomalies_lists_every_kind() {
-    let page = include_str!("../../../docs/reference/anomalies.md");
+    let page = include_str!("../../../docs/reference/verdicts.md");
+    let (_, page) = page.split_once("\n## Anomalies\n").expect("the page ends with that section");
     let rows = page.lines().filter_map(|line| line.strip_prefix("| `")?.split('`').next());
     let listed: BTreeSet<&str> = rows.collect();
     let kinds: BTreeSet<&str> = AnomalyKind::ALL.iter().map(|kind| kind.name()).collect();
@@ -152,7 +153,7 @@ fn the_table_of_anomalies_lists_every_kind() {
 #[test]
 #[ignore = "long"]
 fn the_example_of_a_schedule_can_be_run() {
-    let page = include_str!("../../../docs/reference/schedules.md");
+    let page = include_str!("../../../docs/reference/nemesis.md");
     let example = page.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next());
     let home = Home::with(&[("faults.toml", example.expect("the page has an example"))]);
     let run =

@@ -1,6 +1,6 @@
-//! The references of commands and manifest keys are generated from the program, and the schemas have the keys that it reads.
+//! The references of commands and keys are generated from the program, and the schemas have the keys that it reads.
 //!
-//! With `TRIBUNAL_UPDATE_DOCS=1`, these tests write the two references.
+//! With `TRIBUNAL_UPDATE_DOCS=1`, these tests write the references.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -109,10 +109,7 @@ fn row_of_option(option: &Arg) -> String {
 fn the_reference_of_manifest_keys_is_current() {
     let schema = Home::new().run("help schema").json();
     let section = |(title, pointer): (&str, &str)| {
-        let mut rows = Vec::from_iter(rows_of_keys(schema.pointer(pointer).expect("the schema has it"), ""));
-        // A table comes before its keys.
-        rows.sort_by_key(|row| row.replace('`', ""));
-        format!("\n## {title}\n\n| key | meaning |\n|---|---|\n{}", String::from_iter(rows))
+        section_of_keys(title, schema.pointer(pointer).expect("the schema has it"))
     };
     let sections = [
         ("The manifest", ""),
@@ -123,6 +120,21 @@ fn the_reference_of_manifest_keys_is_current() {
         ("An operation of the HTTP client", "/$defs/operation"),
     ];
     check_page("manifest-keys.md", &sections.map(section).concat());
+}
+
+#[test]
+fn the_reference_of_the_keys_of_other_files_is_current() {
+    let section = |kind: &str| {
+        section_of_keys(&format!("A {kind} file"), &Home::new().run(&format!("help schema {kind}")).json())
+    };
+    check_page("file-keys.md", &["campaign", "workload", "schedule"].map(section).concat());
+}
+
+fn section_of_keys(title: &str, schema: &Value) -> String {
+    let mut rows = Vec::from_iter(rows_of_keys(schema, ""));
+    // A table comes before its keys.
+    rows.sort_by_key(|row| row.replace('`', ""));
+    format!("\n## {title}\n\n| key | meaning |\n|---|---|\n{}", String::from_iter(rows))
 }
 
 /// A row for each key of `schema` and of the tables within it. A service shares most keys with the manifest, where they are described.

@@ -10,7 +10,7 @@ pub(crate) const TESTS: &[Test] = &[
     Test::short("the_http_client_of_the_manual_needs_no_program", || {
         let workdir = Workdir::new();
         workdir.call("init").exits(0);
-        let manifest = block(include_str!("../../../docs/reference/clients.md"), "Give a request for each");
+        let manifest = block(include_str!("../../../docs/reference/manifest.md"), "Give a request for each");
         workdir.write("kv.toml", format!("nodes = 1\n{LONGEST_TIMEOUT}\n{manifest}"));
         succeeds(workdir.call("try kv.toml"), &["write ", "read "]);
     }),

@@ -5,7 +5,7 @@ use std::os::unix::fs::symlink;
 
 use serde_json::json;
 
-use super::foreign::block;
+use super::foreign::{block, tutorial_of};
 use super::image_builder::ImageBuilder;
 use super::needs;
 use super::program::{Ended, Workdir};
@@ -32,7 +32,7 @@ pub(crate) const SIMULATED: &[Test] = &[
 fn tutorial() {
     needs::program("servers", "etcd");
     needs::program("servers", "etcdctl");
-    let page = include_str!("../../../docs/tutorial/compose-file.md");
+    let page = tutorial_of(include_str!("../../../docs/tutorial/compose-file.md"));
     let [init, try_once, run_correct, run_broken, pack, _try_shop, _run_shop] = commands(page);
     let compose = block(page, "Save this as");
     let workdir = Workdir::new();

@@ -42,7 +42,7 @@ fn shell(workdir: &Workdir, script: &str) -> Ended {
 }
 
 fn tutorial() {
-    let page = include_str!("../../../docs/tutorial/fix-a-bug.md");
+    let page = include_str!("../../../docs/how-to/fix.md");
     let workdir = Workdir::new();
     let follow = |paragraph| shell(&workdir, &block(page, paragraph));
     let server = block(page, "In an empty directory");

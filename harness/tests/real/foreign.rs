@@ -42,9 +42,14 @@ pub(crate) fn block(page: &str, before: &str) -> String {
     text
 }
 
-/// Does what `docs/tutorial/your-workload.md` says.
+/// The section of `page` whose heading begins with "Tutorial", without the reference around it.
+pub(crate) fn tutorial_of(page: &str) -> &str {
+    page.split("\n## ").find(|section| section.starts_with("Tutorial")).expect("the page has a tutorial")
+}
+
+/// Does what the tutorial in `docs/reference/workloads.md` says.
 fn bank() {
-    let page = include_str!("../../../docs/tutorial/your-workload.md");
+    let page = tutorial_of(include_str!("../../../docs/reference/workloads.md"));
     let workdir = Workdir::new();
     for name in ["bank.py", "client.py", "kv.toml"] {
         workdir.write(name, block(page, &format!("`{name}`")));

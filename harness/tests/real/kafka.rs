@@ -39,7 +39,7 @@ const UNDER_KILLS: &str =
     "--system redis.toml --nemesis kill --nemesis-interval 1s --time-limit 3s --rate 200 --seed 1";
 
 fn manifest() -> String {
-    block(include_str!("../../../docs/how-to/kafka.md"), "`tribunal try kv.toml")
+    block(include_str!("../../../docs/reference/workloads.md"), "`tribunal try kv.toml")
 }
 
 /// A working directory with this `manifest`. It needs Redis 7, whose `XADD` can number entries consecutively.

@@ -7,7 +7,7 @@ use std::process::Command;
 use nemesis::programs::is_installed;
 use serde_json::json;
 
-use super::foreign::block;
+use super::foreign::{block, tutorial_of};
 use super::image_builder::ImageBuilder;
 use super::program::{UNTIL_FOUND, Workdir};
 use super::runner::Test;
@@ -47,7 +47,7 @@ fn tutorial() {
     }
     workdir.write("postgres.tar", database_image());
     workdir.write("shop.tar", python_image());
-    let [_init, _try_etcd, _run_correct, _run_broken, _pack, try_once, series] = commands(PAGE);
+    let [_init, _try_etcd, _run_correct, _run_broken, _pack, try_once, series] = commands(tutorial_of(PAGE));
     workdir.call(&try_once).exits(0);
     // One long run stands in for the series, which could miss the bug by chance.
     let run = series.strip_suffix(" --runs 10 --fail-fast").expect("the page has a series");

@@ -1,4 +1,4 @@
-//! `tribunal help`: explains a command, or prints a page of the documentation.
+//! `tribunal help`: explains a command, or prints a page or a section of the documentation.
 
 use clap::{Args, CommandFactory, Parser};
 use foreign::manifest::SCHEMA;
@@ -7,7 +7,7 @@ use report::terminal::{fitted, print_exactly};
 
 use super::overview;
 use crate::cli::{Cli, CliError};
-use crate::page::{self, Page};
+use crate::page::{self, Topic};
 
 /// Prints a JSON schema, by default that of manifests.
 const SCHEMA_NAME: &str = "schema";
@@ -25,13 +25,13 @@ const SCHEMAS: [(&str, &str); 4] = [
     after_help = "Examples: tribunal help run\n          tribunal help pages\n          tribunal help schema campaign"
 )]
 pub struct HelpArgs {
-    /// A command, or a page: `tribunal help pages` lists them
+    /// A command, a page or a section, such as churn: `tribunal help pages` lists the pages
     #[arg(value_name = "COMMAND OR PAGE")]
     topic: Vec<String>,
 }
 
 impl HelpArgs {
-    /// Prints the help of the command, or the page.
+    /// Prints the help of the command, or the page or section.
     pub fn execute(self) -> Result<u8, CliError> {
         let name = self.topic.first().map_or("", String::as_str);
         if name == SCHEMA_NAME {
@@ -40,15 +40,15 @@ impl HelpArgs {
             let (_, text) =
                 schema.ok_or_else(|| UnknownName::new("schema", kind, SCHEMAS.map(|(known, _)| known)))?;
             print_exactly(text)?;
-        } else if let Some(page) = Page::named(name) {
-            let text = page.text();
-            print_exactly(&if page.path.ends_with(".md") {
+        } else if name.is_empty() || Cli::command().find_subcommand(name).is_some() {
+            self.explain_command()?;
+        } else if let Some(topic) = Topic::named(name) {
+            let text = topic.text();
+            print_exactly(&if topic.page.is_markdown() {
                 fitted(&text, std::io::stdout()).into()
             } else {
                 text
             })?;
-        } else if name.is_empty() || Cli::command().find_subcommand(name).is_some() {
-            self.explain_command()?;
         } else {
             let commands = Cli::command();
             let commands = commands.get_subcommands().filter(|command| !command.is_hide_set());

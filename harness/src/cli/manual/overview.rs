@@ -9,12 +9,12 @@ use crate::cli::Cli;
 
 /// The headings, and the commands under each. The short form explains only the first group.
 const GROUPS: [(&str, &[&str]); 7] = [
-    ("Start here", &["init", "search", "run", "inspect", "retest"]),
+    ("Start here", &["init", "try", "search", "retest", "run", "inspect"]),
     ("Other tests", &["campaign", "crash", "maelstrom"]),
     ("Findings", &["findings", "keep"]),
     ("Recorded runs", &["replay", "shrink", "explain", "pack", "serve", "tidy"]),
     ("Histories", &["check", "verify", "convert"]),
-    ("Set up", &["try", "doctor", "list"]),
+    ("Set up", &["doctor", "list"]),
     ("Manual", &["help", "completions", "man"]),
 ];
 

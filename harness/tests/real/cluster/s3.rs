@@ -1,4 +1,4 @@
-//! Machines that share nothing but a bucket of an S3-compatible store, with the commands of docs/reference/campaign.md.
+//! Machines that share nothing but a bucket of an S3-compatible store, with the commands of docs/how-to/ci.md.
 
 use std::fs;
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
@@ -15,7 +15,7 @@ pub(super) const TEST: Test = Test::long("a_campaign_over_an_s3_store_comes_to_t
 });
 
 /// The documentation, whose commands are run.
-const MANUAL: &str = include_str!("../../../../docs/reference/campaign.md");
+const MANUAL: &str = include_str!("../../../../docs/how-to/ci.md");
 
 fn campaign() {
     let mut site = Site::new();
