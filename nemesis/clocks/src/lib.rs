@@ -4,7 +4,7 @@
 //! in, and the owner can change it while they run. A drift changes the rate of all their clocks and timeouts; a step changes only the time
 //! of day.
 //!
-//! It works for 64-bit programs on x86-64. nemesis/README.md explains how, and docs/explanation/clocks.md lists the limits.
+//! It works for 64-bit programs on x86-64. nemesis/README.md explains how, and nemesis/design.md lists the limits.
 #![cfg(target_os = "linux")]
 #![cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "no program is traced"))]
 

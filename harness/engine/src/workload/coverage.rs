@@ -1,7 +1,7 @@
 //! What a history must contain for its workload's promise to be tested.
 //!
 //! Checkers find contradictions, and a history in which nothing happened has none. So each workload names the situations that it needs,
-//! and a run that lacks an essential one is unknown. `docs/reference/coverage.md` lists them.
+//! and a run that lacks an essential one is unknown. `harness/design.md` lists them.
 
 mod outcomes;
 mod situation;

@@ -34,7 +34,7 @@ pub enum FaultFamily {
     Packet,
     /// The members of the group change while it serves clients, in every way below.
     Membership,
-    /// Nodes lose power: they are killed, and lose everything that they had not synced.
+    /// Nodes lose power: they are killed, and lose some or all of what they had not synced.
     Power,
     /// The disks of nodes are slow, full or broken, in most ways below.
     Disk,
