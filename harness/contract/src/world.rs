@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 use std::time::Duration;
 
 use histories::{Completion, Invocation, Key, Process};
 use nemesis_policy::schedule::Branch;
-use nemesis_policy::{Cluster, Verification};
+use nemesis_policy::{Cluster, Link, Verification};
 use record::services::Traffic;
 use replication::NodeId;
 
@@ -78,6 +79,9 @@ pub trait World {
 
     /// From now on, the choices of a simulation follow `seed`.
     fn reseed(&mut self, _seed: u64) {}
+
+    /// In a simulation of processes, the data that is `sent` on `link` within that period of the load arrives only after its end.
+    fn delay_link(&mut self, _link: Link, _sent: Range<Duration>) {}
 
     /// In a simulation of processes, stalls the thread of `node` that has caused the last event.
     fn stall_thread(&mut self, _node: NodeId, _duration: Duration) {}

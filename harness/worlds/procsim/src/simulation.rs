@@ -229,6 +229,11 @@ impl Simulation {
         self.network.set_latency(from, to, latency);
     }
 
+    /// The data that is `sent` in one direction of a link within that period of the simulation arrives only after its end.
+    pub fn delay(&mut self, from: HostId, to: HostId, sent: std::ops::Range<Duration>) {
+        self.network.delay(from, to, Time(0) + sent.start..Time(0) + sent.end);
+    }
+
     /// Cuts one direction of a link.
     pub fn cut(&mut self, from: HostId, to: HostId) {
         self.check_connections_of([from, to]);

@@ -397,6 +397,11 @@ impl World for TracedWorld {
         self.cluster.simulation.reseed(seed);
     }
 
+    fn delay_link(&mut self, link: nemesis_policy::Link, sent: std::ops::Range<Duration>) {
+        let [from, to] = [link.from, link.to].map(|node| self.cluster.hosts.id(node));
+        self.cluster.simulation.delay(from, to, self.start + sent.start..self.start + sent.end);
+    }
+
     fn stall_thread(&mut self, node: NodeId, duration: Duration) {
         let at = self.now().as_secs_f64();
         if let Some(name) = self.cluster.simulation.stall_thread(self.cluster.hosts.id(node), duration) {

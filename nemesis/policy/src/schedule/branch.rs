@@ -1,10 +1,12 @@
 //! The points at which a simulated run of processes leaves another one. Up to its branch, it is that run exactly.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::Duration;
 
 use strum::{Display, EnumString};
 
+use crate::Link;
 use crate::episode::FaultId;
 
 /// Where a run leaves the run of the same schedule without this branch, and how it goes on.
@@ -26,6 +28,11 @@ pub enum Continuation {
     NewTiming {
         seed: u64,
         until: Duration,
+    },
+    /// Everything goes on, but the data that is `sent` on this link within the period arrives only after its end.
+    Delay {
+        link: Link,
+        sent: Range<Duration>,
     },
 }
 
@@ -68,9 +75,15 @@ impl Branch {
         Self { at, continuation: Continuation::NewTiming { seed, until } }
     }
 
+    /// A branch at the start of the load that changes nothing until the first message is delayed. See [`Continuation::Delay`].
+    pub const fn delaying(link: Link, sent: Range<Duration>) -> Self {
+        Self { at: Duration::ZERO, continuation: Continuation::Delay { link, sent } }
+    }
+
     /// Whether a `later` branch of the run is still taken after this one.
     pub fn keeps(&self, later: &Self) -> bool {
-        matches!(self.continuation, Continuation::NewTiming { .. }) && self.at < later.at
+        matches!(self.continuation, Continuation::NewTiming { .. } | Continuation::Delay { .. })
+            && self.at < later.at
     }
 
     /// A branch after which no fault begins. See [`Remainder`].

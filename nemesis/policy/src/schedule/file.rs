@@ -132,7 +132,7 @@ impl ScheduleFile {
             |schedule, raw| {
                 let start = raw.span().start;
                 let wrong = |problem| at.error(Some(start), None, format!("`branch`: {problem}"));
-                let branch = raw.into_inner().parse().map_err(wrong)?;
+                let branch = raw.into_inner().parse(roster).map_err(wrong)?;
                 if schedule.branches.last().is_some_and(|last| branch.at <= last.at) {
                     return Err(wrong("it must be later than the one before it".to_owned()));
                 }

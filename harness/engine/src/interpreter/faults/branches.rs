@@ -138,6 +138,7 @@ impl Faults {
                 }
             }
             Continuation::WithoutNewFaults(remainder) => self.begin_no_more(&remainder, context),
+            Continuation::Delay { link, sent } => context.world.delay_link(link, sent),
             Continuation::NewTiming { seed, until } => {
                 context.world.reseed(seed);
                 if matches!(self.branches.load_end, LoadEnd::AtTimeLimit) {

@@ -9,6 +9,7 @@ mod unacknowledged;
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::ops::Range;
 use std::time::Duration;
 
 use nemesis_policy::Breakage;
@@ -114,6 +115,8 @@ struct Link {
     latency: Duration,
     conditions: LinkConditions,
     held: Vec<Body>,
+    /// Data that is sent within this period arrives after its end.
+    delayed: Range<Time>,
     flights: Flights,
     orphans: Orphans,
     broken: Broken,
@@ -150,6 +153,7 @@ impl Network {
             latency: Duration::ZERO,
             conditions: LinkConditions::default(),
             held: Vec::new(),
+            delayed: Time(0)..Time(0),
             flights: Flights::default(),
             orphans: Orphans::default(),
             broken: Broken::default(),
@@ -183,9 +187,24 @@ impl Network {
             Body::Segment { segment: Segment::SynAck, .. } => traffic.connections += 1,
             _ => traffic.segments += u64::from(!body.payload().is_empty()),
         }
-        if let Some(body) = self.unless_broken(now, from, to, body) {
+        let Some(body) = self.unless_broken(now, from, to, body) else { return };
+        let is_lost = !body.is_tcp() && self.is_blocked(from, to);
+        if self.link(from, to).delayed.contains(&now) && !body.payload().is_empty() && !is_lost {
+            self.deliver_after_delay(from, to, body);
+        } else {
             self.transmit(now, from, to, body);
         }
+    }
+
+    pub(crate) fn delay(&mut self, from: HostId, to: HostId, sent: Range<Time>) {
+        self.link_mut(from, to).delayed = sent;
+    }
+
+    fn deliver_after_delay(&mut self, from: HostId, to: HostId, body: Body) {
+        let link = self.link_mut(from, to);
+        link.packets += 1;
+        let arrival = Arrival { time: link.delayed.end + LATENCY_MIN, from, number: link.packets };
+        self.inboxes[usize::from(to.0)].insert(arrival, InFlight { body, waits_until: None });
     }
 
     pub(crate) fn next_arrival(&self, host: HostId) -> Time {

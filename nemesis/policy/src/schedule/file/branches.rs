@@ -2,12 +2,15 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::time::Duration;
 
+use replication::NodeId;
 use serde::Deserialize;
 
 use crate::episode::FaultId;
 use crate::schedule::{Branch, Continuation, Remainder};
 use crate::span::Span;
+use crate::{Link, Roster};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -20,14 +23,45 @@ pub(super) struct RawBranch {
     ends: BTreeMap<String, String>,
     #[serde(default, rename = "keeps-faults")]
     keeps_faults: bool,
+    delay: Option<RawDelay>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct RawDelay {
+    sender: NodeId,
+    receiver: NodeId,
+    from: String,
+    until: String,
 }
 
 pub(super) struct WrittenBranch<'a>(pub(super) &'a Branch);
 
+fn time(text: &str) -> Result<Duration, String> {
+    text.parse::<Span>().map(|span| span.0).map_err(|error| error.to_string())
+}
+
+impl RawDelay {
+    fn parse(self, roster: &Roster) -> Result<Continuation, String> {
+        let nodes = roster.all_nodes();
+        if let Some(unknown) = [self.sender, self.receiver].into_iter().find(|node| !nodes.contains(node)) {
+            return Err(format!("{unknown} is not a node of the cluster"));
+        }
+        let link = Link { from: self.sender, to: self.receiver };
+        Ok(Continuation::Delay { link, sent: time(&self.from)?..time(&self.until)? })
+    }
+}
+
 impl RawBranch {
-    pub(super) fn parse(self) -> Result<Branch, String> {
-        let time = |text: &str| text.parse::<Span>().map(|span| span.0).map_err(|error| error.to_string());
+    pub(super) fn parse(self, roster: &Roster) -> Result<Branch, String> {
         let at = time(&self.at)?;
+        if let Some(delay) = self.delay {
+            let has_values = self.interrupt.is_some() || self.seed.is_some() || self.until.is_some();
+            if has_values || self.keeps_faults || !self.ends.is_empty() {
+                return Err("with `delay`, its only other key is `at`".to_owned());
+            }
+            return Ok(Branch { at, continuation: delay.parse(roster)? });
+        }
         match (self.interrupt, self.seed, self.until) {
             (Some(how), None, None) if self.ends.is_empty() && !self.keeps_faults => {
                 let how =
@@ -61,6 +95,12 @@ impl fmt::Display for WrittenBranch<'_> {
             Continuation::NewTiming { seed, until } => {
                 writeln!(f, "seed = {seed}\nuntil = \"{}\"\nkeeps-faults = true", Span(*until))
             }
+            Continuation::Delay { link: Link { from, to }, sent } => writeln!(
+                f,
+                "delay = {{ sender = \"{from}\", receiver = \"{to}\", from = \"{}\", until = \"{}\" }}",
+                Span(sent.start),
+                Span(sent.end)
+            ),
             Continuation::WithoutNewFaults(Remainder { seed, ends, until }) => {
                 writeln!(f, "seed = {seed}\nuntil = \"{}\"", Span(*until))?;
                 ends.iter().try_for_each(|(id, end)| writeln!(f, "ends.{id} = \"{}\"", Span(*end)))

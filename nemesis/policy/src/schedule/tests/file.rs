@@ -425,6 +425,11 @@ fn branches_are_read_back_and_replace_the_later_ones() {
         let earlier = Branch::interrupting(at(5), Interruption::Stall);
         let retimed = both.clone().with_branch(Branch::with_new_timing(at(5), 7, at(9_000_000_000)));
         assert_eq!(retimed.branches()[1..], *both.branches());
+        let link = crate::Link { from: "n1".parse().unwrap(), to: "n2".parse().unwrap() };
+        let delayed =
+            retimed.clone().with_branch(Branch::delaying(link, at(1_000_000_001)..at(3_000_000_000)));
+        assert_eq!(delayed.branches()[1..], *retimed.branches());
+        assert_eq!(parse(&delayed.to_string()), Ok(delayed));
         assert_eq!(parse(&retimed.to_string()), Ok(retimed));
         assert_eq!(both.with_branch(earlier.clone()).branches(), [earlier]);
     }
@@ -439,5 +444,8 @@ fn a_wrong_branch_is_refused_with_its_line() {
     check("at = '2s'\ninterrupt = 'reboot'", "\"reboot\" is not kill, power, stall or stall-thread");
     check("at = '2s'\nseed = 1", "it needs either `interrupt`, or `seed` and `until`");
     check("at = '2s'\nseed = 1\nuntil = '3s'\nends.first = '3s'", "\"first\" is not the id of a fault");
+    let delay = "delay = { sender = 'n1', receiver = 'n9', from = '2s', until = '3s' }";
+    check(&format!("at = '2s'\n{delay}"), "n9 is not a node of the cluster");
+    check(&format!("at = '2s'\nseed = 1\n{delay}"), "with `delay`, its only other key is `at`");
     check("at = '1s'\ninterrupt = 'kill'", "it must be later than the one before it");
 }
