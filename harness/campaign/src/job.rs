@@ -14,6 +14,7 @@ use record::finding::{self, Diagnosis, Retested};
 use record::store::RunDirectory;
 use serde::{Deserialize, Serialize};
 use trials::Settings;
+use trials::finding::{Effort, News};
 
 use crate::canary::Canary;
 use crate::findings::OpenFinding;
@@ -58,6 +59,7 @@ pub(crate) enum RetestTarget {
 /// Which run is to be diagnosed, and for how long.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct DiagnoseOptions {
+    pub bucket: u64,
     pub run: PathBuf,
     pub symptom: Identity,
     /// The value of `--workload`, unless that names a copy.
@@ -69,8 +71,7 @@ pub(crate) struct DiagnoseOptions {
     /// The other findings of the system.
     pub others: Vec<finding::Finding>,
     pub within_s: f64,
-    /// A smallest case that is deterministic is then explained for at most this time.
-    pub explain_s: f64,
+    pub effort: Effort,
 }
 
 /// How a seed of processes is to be run.
@@ -103,12 +104,16 @@ pub(crate) enum Answer {
     Failed(String),
 }
 
-/// What a worker sends for each job.
+/// What a worker sends.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Reply {
-    pub answer: Answer,
-    /// All that the worker has used since its last reply, with its children and the simulated programs.
-    pub cpu_time: Duration,
+pub(crate) enum Reply {
+    /// The diagnosis of this bucket goes on.
+    News { bucket: u64, news: News },
+    Done {
+        answer: Answer,
+        /// All that the worker has used since its last answer, with its children and the simulated programs.
+        cpu_time: Duration,
+    },
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -141,11 +146,9 @@ impl Job {
                 RUNS_OF_A_JOB * setup.cells[*cell].time_limit.unwrap_or_default()
             }
             // When the time is over, the current attempt still ends.
-            Self::Diagnose(DiagnoseOptions { run, within_s, explain_s, .. }) => {
-                Duration::try_from_secs_f64(within_s + explain_s)
-                    .unwrap_or(Duration::MAX)
-                    .saturating_add(recorded_load(run))
-            }
+            Self::Diagnose(DiagnoseOptions { run, within_s, .. }) => Duration::try_from_secs_f64(*within_s)
+                .unwrap_or(Duration::MAX)
+                .saturating_add(recorded_load(run)),
             Self::Retest { target: RetestTarget::Regression(case), within, .. } => {
                 *within + recorded_load(case)
             }

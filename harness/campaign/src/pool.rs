@@ -140,10 +140,19 @@ fn next_answer<'w, S: Scheduler<'w>>(
     let Some(Answered { purpose, answer: reply, worker }) = tasks.wait::<Reply>(TICK)? else {
         return Ok(None);
     };
-    if let Ok(reply) = &reply {
-        scheduler.work().cpu_s += reply.cpu_time.as_secs_f64();
-    }
-    Ok(Some(Answered { purpose, answer: reply.map(|reply| reply.answer), worker }))
+    let answer = match reply {
+        Ok(Reply::News { bucket, news }) => {
+            tasks.add(purpose, worker);
+            scheduler.work().note_news(bucket, news)?;
+            return Ok(None);
+        }
+        Ok(Reply::Done { answer, cpu_time }) => {
+            scheduler.work().cpu_s += cpu_time.as_secs_f64();
+            Ok(answer)
+        }
+        Err(death) => Err(death),
+    };
+    Ok(Some(Answered { purpose, answer, worker }))
 }
 
 /// Interrupts the `tasks`. Their invalid runs go to `scheduler`, and the others are removed.

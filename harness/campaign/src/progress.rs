@@ -5,9 +5,16 @@ use std::time::Duration;
 
 use histories::plain;
 use record::aggregate::shard::{Bucket, Shard};
+use record::causality::Causality;
+use record::clues::Clues;
 use record::counted;
+use record::finding::Diagnosis;
+use record::results::Results;
+use record::store::RunDirectory;
+use record::text::quoting::{path, shell};
 
 use crate::Plan;
+use crate::event::DiagnosisProgress;
 use crate::table::Table;
 
 /// More signatures than this are only counted.
@@ -39,6 +46,46 @@ pub fn found(bucket: &Bucket, shard: &Shard) -> String {
     format!("{}  found {signature}: {}\n", clock(shard.seconds), plain(&failure.reason))
 }
 
+/// What is known about the failure of `bucket` once its window is. The summary will have a smaller run, if one is found.
+pub fn decided(bucket: &Bucket, shard: &Shard) -> String {
+    let Some(Diagnosis { finding, evidence, run }) = &bucket.provisional else { return String::new() };
+    let directory = RunDirectory::open(run);
+    // A better run may have replaced the one that is being diagnosed.
+    let Ok(Causality { window: Some(window), .. }) = Causality::read(&directory) else {
+        return String::new();
+    };
+    let faults =
+        Results::read(&directory.results()).map(|results| report::causality::faults_in(window, &results));
+    let facts = [
+        ("decided", window.when()),
+        ("faults", faults.unwrap_or_default().join("; ")),
+        ("look at", Clues::of(&directory).suspects().join(", ")),
+        ("report", path(&directory.report())),
+        ("replay", format!("tribunal replay {}", shell(run))),
+    ];
+    let heading = format!("{}: {}", bucket.group.failure.signature, finding.headline);
+    let mut text = format!("{}  {}\n", clock(shard.seconds), plain(&heading));
+    text.extend(evidence.proof.iter().map(|line| format!("    {}\n", plain(line))));
+    let known = facts.iter().filter(|(_, fact)| !fact.is_empty());
+    text.extend(known.map(|(name, fact)| format!("  {name:<10}{}\n", plain(fact))));
+    text
+}
+
+/// A line for each diagnosis, each after a line break.
+pub fn diagnoses(diagnoses: &[DiagnosisProgress], shard: &Shard) -> String {
+    let mut text = String::new();
+    for DiagnosisProgress { bucket, step, time_left } in diagnoses {
+        if let Some(bucket) = shard.buckets.iter().find(|other| other.id == *bucket) {
+            let signature = plain(&bucket.group.failure.signature.to_string());
+            text += &format!(
+                "\n  diagnosing {signature}: {step} (at most {} more)",
+                clock(time_left.as_secs_f64())
+            );
+        }
+    }
+    text
+}
+
 /// Time, number of runs and rate.
 fn pace(plan: &Plan, shard: &Shard, rate: f64) -> String {
     let clock = match plan.goals.budget {
@@ -56,7 +103,17 @@ fn pace(plan: &Plan, shard: &Shard, rate: f64) -> String {
         Some(runs) if plan.goals.is_series => format!(" of {runs}"),
         Some(_) | None => String::new(),
     };
-    format!("{clock}   runs {}{planned}, {rate:.1} per second{searches}", shard.runs())
+    if shard.runs() == 0 && plan.goals.has_search() {
+        let work = if shard.retested_findings.len() < plan.findings.open.len() && plan.shards == 1 {
+            "retesting the open findings"
+        } else {
+            "no run has ended yet"
+        };
+        return format!("{clock}   {work}{searches}");
+    }
+    let rate =
+        if rate < 1.0 { format!("{:.0} per minute", 60.0 * rate) } else { format!("{rate:.1} per second") };
+    format!("{clock}   runs {}{planned}, {rate}{searches}", shard.runs())
 }
 
 /// `3:07`.

@@ -6,6 +6,7 @@
 mod capacity;
 mod cells;
 mod checks;
+mod diagnosis_time;
 mod failures;
 mod open_findings;
 mod provisional;
@@ -21,7 +22,7 @@ use engine::config::test::WorldKind::{Real, Sim};
 use processes::host::machine_time;
 use processes::interrupt;
 use record::aggregate::outcome::Outcome;
-use record::aggregate::shard::{Group, Shard};
+use record::aggregate::shard::{Counts, Group, Shard};
 use record::store::tidy::remove_run;
 use record::store::{RunDirectory, Store};
 use tempfile::TempDir;
@@ -236,12 +237,20 @@ impl<'a> Work<'a> {
 
     /// How long a search may diagnose a failure from now on. `None` if not even a few runs would fit.
     fn time_to_diagnose(&self) -> Option<Duration> {
-        let budget = self.plan.goals.budget?;
-        let time = (self.limit(1.0).saturating_sub(self.spent()) * 3 / 4).min(budget / 3);
-        let cells = self.shard.cells.iter();
-        let trials: u64 = cells.clone().map(|counts| counts.runs + counts.branches).sum();
-        let trial_s = cells.map(|counts| counts.cpu_s).sum::<f64>() / trials.max(1) as f64;
-        (SHRINK_TIME_MIN <= time && 3.0 * trial_s <= time.as_secs_f64()).then_some(time)
+        self.plan.goals.budget?;
+        let time = self.limit(1.0).saturating_sub(self.spent()) * 3 / 4;
+        self.is_worth_diagnosing(time).then_some(time)
+    }
+
+    /// Whether three runs fit into this `time`.
+    fn is_worth_diagnosing(&self, time: Duration) -> bool {
+        SHRINK_TIME_MIN.max(3 * self.trial_cost()) <= time
+    }
+
+    /// The mean CPU time of the runs and branches so far.
+    fn trial_cost(&self) -> Duration {
+        let Counts { runs, branches, cpu_s, .. } = self.shard.sum();
+        Duration::from_secs_f64(cpu_s / (runs + branches).max(1) as f64)
     }
 
     /// Number of different failures that are not known.
@@ -296,6 +305,7 @@ impl<'a> Work<'a> {
             lock.renew()?;
             self.renewed = machine_time();
         }
-        self.reporter.report(Event::Worked { plan: self.plan, shard: &self.shard })
+        let diagnoses = &self.failures.progress();
+        self.reporter.report(Event::Worked { plan: self.plan, shard: &self.shard, diagnoses })
     }
 }

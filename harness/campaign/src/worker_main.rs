@@ -69,7 +69,7 @@ pub fn serve(registry: &Registry) -> io::Result<()> {
         let answer = worker.answer(&serde_json::from_slice(line?.as_bytes())?);
         let answer = answer.unwrap_or_else(|error| Answer::Failed(error.to_string()));
         let cpu_time = worker.take_cpu_time()?;
-        send(&mut io::stdout(), &Reply { answer, cpu_time })
+        send(&mut io::stdout(), &Reply::Done { answer, cpu_time })
     })
 }
 

@@ -28,6 +28,7 @@ use crate::config::case::Case;
 use crate::config::fail_fast::FailFast;
 
 pub use of_processes::crash::file_operation;
+pub use of_processes::with_faults_since;
 pub use reduction::{with_each_fault, with_faults, with_test};
 pub use single_attempt::SingleAttempt;
 

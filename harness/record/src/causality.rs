@@ -1,4 +1,4 @@
-//! `causality.json`: how often the futures of a failing run fail too, from points along it.
+//! `causality.json`: when the failure of a run was decided, and which messages it needs.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -6,14 +6,14 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
-use crate::Moment;
 use crate::clues::Comparison;
 use crate::store::{RunDirectory, files};
+use crate::{Message, Moment};
 
 /// A run can branch at least every 100 ms, so a shorter part has no point of its own.
 const RESOLUTION_NS: i64 = 120_000_000;
 
-/// What `tribunal explain` has found.
+/// What `tribunal explain` has found. A search finds only the window.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Causality {
@@ -37,6 +37,36 @@ pub struct Causality {
     /// What separates the futures that fail from the others.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub comparison: Option<Comparison>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub window: Option<Window>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub needed: Option<NeededMessages>,
+}
+
+/// The part of a run in which chance has decided its failure. It is found with *reruns*, which keep the run up to some moment, and its
+/// later faults, and draw new timing from there.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "decided", rename_all = "kebab-case")]
+pub enum Window {
+    /// All reruns from the start have failed.
+    AtStart { start: Point },
+    /// A rerun from `open` has passed, and all from `closed` have failed.
+    Between { open: Point, closed: Point },
+    /// A rerun has passed even from the latest point that was tried.
+    After { open: Point },
+}
+
+/// For each link between two nodes, the last message that the failure needs, with any that were sent in the same packet.
+///
+/// The failure disappears if that message and the later ones on its link are delayed, and stays if only the later ones are.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NeededMessages {
+    /// In the order in which they were sent.
+    pub messages: Vec<Message>,
+    #[serde(rename = "delayed_until_ns")]
+    pub delayed_until: Moment,
+    /// The number of links for which the time ran out.
+    pub untried_links: u64,
 }
 
 /// The futures that branched at one moment.
@@ -72,7 +102,51 @@ impl Jump {
     }
 }
 
+impl Window {
+    /// The moment from which the failure was still to be decided.
+    pub const fn begin(self) -> Moment {
+        match self {
+            Self::AtStart { start: open } | Self::Between { open, .. } | Self::After { open } => open.at,
+        }
+    }
+
+    /// The moment by which the failure was decided. A rerun branches up to 120 ms later than it is asked to.
+    pub const fn end(self) -> Option<Moment> {
+        match self {
+            Self::Between { closed, .. } => Some(closed.at.plus(RESOLUTION_NS)),
+            Self::AtStart { .. } | Self::After { .. } => None,
+        }
+    }
+
+    /// `between 1.200 s and 1.570 s`, with the reruns that say so.
+    pub fn when(self) -> String {
+        match self {
+            Self::AtStart { start } => {
+                format!("from the start: with new timing, {} of {} reruns failed", start.failed, start.trials)
+            }
+            Self::Between { open, closed } => format!(
+                "between {} and {}: with new timing, {} of {} reruns failed from before that, and {} of {} from its end",
+                open.at,
+                closed.at.plus(RESOLUTION_NS),
+                open.failed,
+                open.trials,
+                closed.failed,
+                closed.trials
+            ),
+            Self::After { open } => format!(
+                "after {}: with new timing from there, {} of {} reruns failed",
+                open.at, open.failed, open.trials
+            ),
+        }
+    }
+}
+
 impl Causality {
+    /// When the failure was decided, as exactly as that is known.
+    pub fn decided(&self) -> Option<String> {
+        self.jump.map(|jump| jump.when()).or_else(|| Some(self.window?.when()))
+    }
+
     pub fn read(run: &RunDirectory) -> io::Result<Self> {
         files::read_json(&run.causality())
     }
@@ -93,6 +167,8 @@ impl Causality {
             is_in_process: false,
             logs: BTreeMap::new(),
             comparison: None,
+            window: None,
+            needed: None,
         }
     }
 

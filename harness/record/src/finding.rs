@@ -62,6 +62,9 @@ pub struct Finding {
     /// The schedule that repeats the failing run exactly. It is kept only if variations rarely fail.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exact_schedule: Option<String>,
+    /// The time limit of the variations, if it is not that of `test`, which belongs to the exact schedule.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub variations_time_limit_ms: Option<u64>,
     pub symptom: Identity,
     /// The other failures that the same faults have caused.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]

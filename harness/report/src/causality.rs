@@ -1,11 +1,17 @@
-//! When a failure became inevitable, in words.
+//! When a failure was decided and became inevitable, in words.
+
+mod steps;
 
 use histories::plain;
 use record::Moment;
-use record::causality::{Causality, Jump, Point};
+use record::causality::{Causality, Jump, Point, Window};
 use record::counted;
 use record::fault::FaultRecord;
 use record::results::Results;
+
+pub use self::steps::{faults_in, method, steps};
+
+pub const NEEDED_HEADING: &str = "Messages that the failure needs";
 
 /// The width of a full bar.
 const BAR_CHARS: f64 = 20.0;
@@ -37,6 +43,11 @@ pub fn headline(causality: &Causality) -> String {
         }
         None => "There is no clear jump: no single moment decides the failure".to_owned(),
     }
+}
+
+/// A sentence about the window.
+pub fn decided(window: Window) -> String {
+    format!("With all of its faults, the failure was decided {}.", window.when())
 }
 
 /// The evidence for the headline.
@@ -133,11 +144,15 @@ pub fn text(causality: &Causality, results: &Results, name: &str) -> String {
             "What the nodes printed then (>), and last before that, however long ago",
             logs(causality),
         );
-        text += "\n";
-        text.extend(
-            commands(causality, name).iter().map(|(purpose, command)| format!("  {purpose:<10}{command}\n")),
-        );
     }
+    text.extend(causality.window.map(|window| format!("\n{}\n", decided(window))));
+    if let Some(needed) = &causality.needed {
+        text += &section(NEEDED_HEADING, [steps(needed, results), vec![method(needed)]].concat());
+    }
+    text += "\n";
+    text.extend(
+        commands(causality, name).iter().map(|(purpose, command)| format!("  {purpose:<10}{command}\n")),
+    );
     text
 }
 

@@ -9,6 +9,7 @@ use super::runner::Test;
 pub(crate) const TESTS: &[Test] = &[
     Test::long("explain_points_near_the_line_that_a_fault_exposes", exposed_lines),
     Test::long("explain_points_at_the_planted_line", planted_line),
+    Test::long("explain_finds_the_one_message_that_a_failure_needs", needed_message),
     Test::long("explain_admits_that_there_is_no_jump", no_jump),
     Test::short("explain_refuses_what_it_cannot_explain", refusals),
 ];
@@ -57,10 +58,30 @@ fn planted_line() {
 
     let (line, jump) = (faulty_line_ns(&workdir, &run), jump_ns(&workdir, &run));
     assert!(jump.contains(&line) && jump.end() - jump.start() <= TOLERANCE_NS, "{line}: {jump:?}");
+    let window = &workdir.json(&format!("{run}/causality.json"))["window"];
+    let [open, closed] = ["open", "closed"].map(|side| window[side]["at_ns"].as_i64().expect("it is a time"));
+    assert!((open..closed + TOLERANCE_NS).contains(&line), "{line}: {window}");
     let page = workdir.read(&format!("{run}/report.html"));
     assert!(page.contains("<h2>The failure became inevitable between"));
+    assert!(page.contains("<h2>When it was decided</h2>"));
     assert!(page.contains("serving\n"), "each line of a log is a line of the page");
     assert!(workdir.read(&format!("{run}/written.json")).contains("causality.json"));
+}
+
+fn needed_message() {
+    let workdir = Workdir::new();
+    workdir.write("poisoned.py", include_str!("poisoned.py"));
+    workdir.write(
+        "kv.toml",
+        "run = 'exec python3 -S poisoned.py {name}'\nready = 'grep -q up {log}'\ntests.ok = 'true'\nalarms = ['ALARM']",
+    );
+    workdir.run("-s kv.toml --world sim --nemesis none -c 1 -r 2 --time-limit 3s --seed 1").exits(1);
+    let explained = workdir.call("explain latest --json");
+    let needed = &explained.json()["needed"]["messages"];
+    let [message] = &needed.as_array().expect("it is a list")[..] else { panic!("{needed}") };
+    assert_eq!([&message["from"], &message["to"], &message["kind"]], ["n1", "n2", "poison"]);
+    workdir.call("explain latest").says(&["Messages that the failure needs", "n1 -> n2  poison"]);
+    assert!(workdir.read("store/latest/report.html").contains("n1 -&gt; n2  poison"));
 }
 
 fn no_jump() {

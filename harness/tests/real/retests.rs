@@ -16,6 +16,9 @@ pub(crate) const TESTS: &[Test] = &[
     Test::long("another_failure_ends_a_retest_before_the_old_build_is_measured", early_other_failure),
     Test::long("a_failure_that_ends_the_retest_of_another_build_is_a_finding", failure_of_other_build),
     Test::long("a_failure_is_a_finding_from_the_moment_at_which_it_is_announced", announced_failure),
+    Test::long("a_search_says_what_it_does_and_prints_a_finding_before_it_shrinks_it", early_finding),
+    Test::long("the_variations_of_a_finding_without_a_rate_end_soon_after_its_failure", cut_load),
+    Test::long("a_crash_follows_a_file_that_the_new_build_has_renamed", renamed_file),
     Test::long("reruns_that_pass_are_reported_at_once_and_fix_nothing", passed_at_fork),
     Test::long("an_edit_that_saves_only_the_recorded_run_is_not_fixed", lucky_at_fork),
     Test::long("a_retest_says_why_the_builds_cannot_be_compared", early_fork),
@@ -115,6 +118,47 @@ fn announced_failure() {
     let [entry] = &findings.as_array().expect("it is a list")[..] else { panic!("{findings}") };
     let name = entry["finding"]["name"].as_str().expect("it has a name");
     workdir.call(&format!("replay {name}")).exits(1).says(&["ALARM corrupt"]);
+}
+
+fn early_finding() {
+    let workdir = Workdir::new();
+    describe(&workdir, "kv.toml", SECOND_START_FAILS, "");
+    let mut search = workdir.start("search", "kv.toml --nemesis kill --jobs 1 --seed 1 --budget 1h");
+    assert!(await_that(LIMIT, || search.errors().contains("tribunal replay ") || search.is_over()));
+    search.signal(Signal::INT);
+    let progress = search.errors();
+    search.end();
+    assert!(progress.contains("no run has ended yet"), "{progress}");
+    assert!(progress.contains("  decided   "), "{progress}");
+}
+
+fn cut_load() {
+    let workdir = Workdir::new();
+    describe(&workdir, "kv.toml", SECOND_START_FAILS, "");
+    workdir.write("faults.toml", format!("fault = [{{ {KILL} }}]"));
+    workdir.run("-s kv.toml --world sim -c 1 -r 2 --time-limit 20s --schedule faults.toml --seed 1").exits(1);
+    workdir.call("keep --budget 1us --output regressions/bug.toml").exits(2);
+    // Only a variation that repeats the kill can fail now.
+    describe(&workdir, "kv.toml", "echo >>starts; [ $(wc -l <starts) -gt 3 ] && echo ALARM corrupt", "");
+    workdir.call("retest regressions/bug.toml").exits(1).says(&["NOT FIXED"]);
+    let test: toml::Table = workdir.read("store/latest/test.toml").parse().expect("it is TOML");
+    assert!(test["time-limit-s"].as_float().is_some_and(|limit| limit < 10.0), "{test}");
+}
+
+/// The server rewrites its file in place, so a kill before the write leaves it empty.
+fn renamed_file() {
+    let rewriting = |file: &str, target: &str| {
+        format!(
+            "[ -e {file} ] && [ ! -s {file} ] && echo ALARM corrupt; \
+             (while sleep 0.2; do echo saved >{target}; [ {target} = {file} ] || mv {target} {file}; done) & true"
+        )
+    };
+    let kill = "fault = 'kill', from = '0.3s', until = '0.9s', on = 'file-write state', lasts = '1ms'";
+    let workdir = with_finding(&rewriting("state", "state"), "", kill);
+    describe(&workdir, "kv.toml", &rewriting("table", "table"), "");
+    workdir.call("retest").exits(1).says(&["NOT FIXED", "has renamed the file"]);
+    describe(&workdir, "kv.toml", &rewriting("table", "draft"), "");
+    workdir.call("retest").exits(0).says(&["FIXED", "has renamed the file"]);
 }
 
 /// A server with a bug that no variation shows: only its second start fails, and only if the first has drawn one number of 4 billion.

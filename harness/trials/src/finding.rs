@@ -8,20 +8,25 @@
 //! take their decisions in `statistics`, from a `sample` of `variations`.
 
 mod checkout;
+mod decisive;
 mod diagnosis;
 mod experiments;
 mod file;
 mod missed_check;
+mod needed_messages;
 mod probes;
 mod promise;
+mod reruns;
 mod retest;
 mod sample;
 mod statistics;
 mod subject;
 mod variations;
+mod window;
 
 pub use checkout::current_manifest;
-pub use diagnosis::{Diagnosed, Request, describe, diagnose};
+pub use decisive::add_decisive_steps;
+pub use diagnosis::{Diagnosed, Effort, News, Request, Step, describe, diagnose};
 pub use experiments::Resources;
 pub use file::{localize, read, to_toml, write};
 pub use probes::Moments;

@@ -2,6 +2,7 @@
 
 mod attempts;
 mod jobs;
+mod patience;
 
 use std::io;
 
@@ -15,6 +16,8 @@ use crate::runner::executors::runner;
 pub use attempts::{Attempts, Repeated};
 pub use jobs::Jobs;
 pub(crate) use jobs::run_directory;
+pub use patience::Patience;
+pub(crate) use patience::SMALL_FAULTS_MAX;
 
 /// The schedule that repeats the run of `case` in `directory` exactly, as far as any does.
 pub fn exact_schedule(case: &Case, directory: &RunDirectory) -> io::Result<Schedule> {

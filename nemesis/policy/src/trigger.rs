@@ -201,8 +201,17 @@ impl Trigger {
 
     /// The next `op` on the file at `path`, or on one of its successors.
     pub fn before(op: FileOp, path: &str) -> Self {
-        let name = path.rsplit('/').next().unwrap_or(path);
-        Self { detail: pattern(name), ..Self::next(op.into()) }
+        Self::next(op.into()).with_file(path)
+    }
+
+    /// The same for the file at `path`, and its successors.
+    pub fn with_file(&self, path: &str) -> Self {
+        Self { detail: pattern(file_name(path)), ..self.clone() }
+    }
+
+    /// Whether it waits for the file at `path`, and not just for any file.
+    pub fn names_file(&self, path: &str) -> bool {
+        self.event.is_of_file() && !self.detail.is_empty() && matches(&self.detail, file_name(path))
     }
 
     /// Whether it counts an `event` with this `detail`.
@@ -351,6 +360,10 @@ fn matches(pattern: &str, name: &str) -> bool {
             ends.any(|at| matches(rest, &name[at..]))
         }),
     }
+}
+
+fn file_name(path: &str) -> &str {
+    path.rsplit('/').next().unwrap_or(path)
 }
 
 /// The word for a node that the fault has hit.

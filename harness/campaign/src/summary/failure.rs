@@ -9,6 +9,7 @@ use record::aggregate::identity::Identity;
 use record::aggregate::outcome::FailureInfo;
 use record::aggregate::shard::{Bucket, Group, Shard, Shrunk, Symptoms};
 use record::aggregate::signature::Signature;
+use record::causality::Causality;
 use record::clues::Clues;
 use record::counted;
 use record::finding::{Catalog, Diagnosis, Entry, Finding, Ledger, Relation, State};
@@ -456,8 +457,9 @@ impl Failure {
         }
         if let Some(shrunk) = &self.shrunk {
             facts.push(("smallest", shrunk.size.clone()));
-            facts.extend(shrunk.decided.clone().map(|decided| ("decided", decided)));
         }
+        let causality = self.run().and_then(|run| Causality::read(&RunDirectory::open(run)).ok());
+        facts.extend(causality.and_then(|causality| causality.decided()).map(|decided| ("decided", decided)));
         let clues = self.clues();
         facts.extend(clues.path.as_ref().map(|path| ("value", summary_of(path))));
         let suspects = clues.suspects();

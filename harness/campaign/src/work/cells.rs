@@ -14,10 +14,12 @@ use record::aggregate::shard::{Counts, FailingRun, Shard};
 use record::results::{Cause, VerdictKind};
 use record::store::RunDirectory;
 use record::store::tidy::remove_run;
+use trials::finding::Effort;
 
 use super::Work;
 use super::capacity::Capacity;
-use super::failures::{Allowance, Pace, Task};
+use super::diagnosis_time::Pace;
+use super::failures::{Allowance, Novelty, Task};
 use crate::job::{Answer, Job, SeedOptions};
 use crate::part::Part;
 use crate::plan::{Cell, Goals};
@@ -140,25 +142,21 @@ impl<'a, 'b> Cells<'a, 'b> {
         let searches = Search::all(self.work.plan, &self.work.shard);
         let untried = searches.iter().map(|search| search.untried_nemeses(self.work.plan, begun)).sum();
         let waits = goals.policy.rules.diagnoses_wait;
-        let novelty = self.work.failures.novelty_needed(&Pace {
+        let share = self.work.failures.diagnoses().time_for_next(&Pace {
             workers: self.runs_max,
             untried_nemeses: if waits { untried } else { 0 },
-            trial_cost: if waits { self.trial_cost() } else { Duration::ZERO },
+            trial_cost: self.work.trial_cost(),
             spent: self.work.spent(),
             budget: goals.budget?,
         });
-        let allowance = novelty.zip(self.work.time_to_diagnose()).map(|(novelty, time)| Allowance {
-            novelty,
+        let time = share.zip(self.work.time_to_diagnose()).map(|(share, left)| share.min(left));
+        let allowance = time.filter(|time| self.work.is_worth_diagnosing(*time)).map(|time| Allowance {
+            novelty: Novelty::Unlikely,
             time,
             cpus: 1,
+            effort: Effort::Brief,
         });
         self.work.failures.next(self.work.plan, &self.work.shard, allowance)
-    }
-
-    /// The mean CPU time of the runs and branches so far.
-    fn trial_cost(&self) -> Duration {
-        let Counts { runs, branches, cpu_s, .. } = self.work.shard.sum();
-        Duration::from_secs_f64(cpu_s / (runs + branches).max(1) as f64)
     }
 
     fn next_run(&mut self) -> Option<(Run, Job)> {
@@ -199,7 +197,7 @@ impl<'a, 'b> Cells<'a, 'b> {
             known: if cell.is_of_search { shard.failures_shown() } else { shard.failures_before(run) },
             search: cell.is_of_search.then(|| self.memory_for(run.cell)),
             early_stop: early_stop(&plan.goals, shard, cell),
-            branching_time: branching_time(&plan.goals, cell, self.work.spent(), self.trial_cost()),
+            branching_time: branching_time(&plan.goals, cell, self.work.spent(), self.work.trial_cost()),
         };
         SeedOptions { explore, may_be_vacuous: cell.is_of_search, ..SeedOptions::default() }
     }

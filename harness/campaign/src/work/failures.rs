@@ -1,11 +1,6 @@
 //! The first run of each bucket is repeated with the nodes' event logs, kept, and diagnosed.
-//!
-//! A search diagnoses once every fault has had a run, so that a shallow bug does not delay the others.
-//! Diagnoses get a fifth of the time, and a tenth after the first. One needs about 20 runs, so an early one waits until that share is
-//! large enough. In the second half of the budget, failures with a new symptom or other faults get all the time
-//! that they need.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -16,10 +11,12 @@ use record::aggregate::shard::{Bucket, FailingRun, Group, Shard};
 use record::finding::{FaultClass, Finding, Needs, may_have_one_cause};
 use record::results::{Cause, Results};
 use record::store::RunDirectory;
+use trials::finding::{self, Effort, News};
 
 use super::Work;
+use super::diagnosis_time::Diagnoses;
 use crate::directory::is_copy_of_workload;
-use crate::event::Event;
+use crate::event::{DiagnosisProgress, Event};
 use crate::job::{Answer, DiagnoseOptions, Diagnosed, Job};
 use crate::plan::{Cell, Plan};
 use crate::pool::Scheduler;
@@ -31,23 +28,11 @@ const TIME_SIMULATED: Duration = Duration::from_mins(1);
 /// The same for a real case. Each attempt takes as long as its load.
 const TIME_REAL: Duration = Duration::from_mins(10);
 
-/// The same in a search, and the share of that time for which it then explains the smallest case.
+/// The same in a search that goes on after its failures.
 const TIME_IN_SEARCH: Duration = Duration::from_mins(2);
-const EXPLAIN_SHARE: f64 = 0.15;
 
-/// While a search goes on, failures get this share of its time, so that the first ones do not delay the discovery of others.
-const SHARE_IN_SEARCH: f64 = 0.2;
-
-/// The same after the first diagnosis. The user then has a finding to work on.
-const SHARE_AFTER_FIRST: f64 = 0.1;
-
-/// A diagnosis is taken to cost so many trials. It begins when its share pays for them, at the latest after this part of the budget.
-const TRIALS_OF_DIAGNOSIS: u32 = 20;
-const FIRST_DIAGNOSIS_BY: f64 = 0.25;
-
-/// After this share of its budget, new symptoms and faults get all the time that they need, and other buckets a larger share.
-const LAST_PART_FROM: f64 = 0.5;
-const SHARE_IN_LAST_PART: f64 = 0.35;
+/// A search that has ended at its failure diagnoses for this share of the remaining budget. The rest is for the report.
+const FAIL_FAST_SHARE: f64 = 0.9;
 
 /// After so many diagnoses of a symptom, another one is unlikely to find a further bug.
 const DIAGNOSES_PER_SYMPTOM: usize = 4;
@@ -57,8 +42,10 @@ const DIAGNOSES_PER_SYMPTOM: usize = 4;
 pub(super) struct Failures {
     tried: BTreeSet<Step>,
     in_progress: Vec<Task>,
-    /// What the tasks that have ended took together.
+    /// The time of workers that the diagnoses which have ended took together.
     took: Duration,
+    /// For each bucket that is being diagnosed, the step, and when the diagnosis ends at the latest.
+    steps: BTreeMap<u64, (finding::Step, Duration)>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -72,6 +59,9 @@ pub(super) struct Task {
     step: Step,
     /// By the machine's clock.
     began: Duration,
+    /// What a diagnosis may use. Both are zero for any other task.
+    time: Duration,
+    cpus: u32,
 }
 
 /// What the diagnosis of a bucket may add to the earlier ones, the most first.
@@ -86,17 +76,6 @@ pub(super) enum Novelty {
     Unlikely,
 }
 
-/// How far a search has got.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Pace {
-    pub(super) workers: usize,
-    pub(super) untried_nemeses: usize,
-    /// The mean CPU time of a run or a branch.
-    pub(super) trial_cost: Duration,
-    pub(super) spent: Duration,
-    pub(super) budget: Duration,
-}
-
 /// What a diagnosis may use now.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Allowance {
@@ -104,6 +83,7 @@ pub(super) struct Allowance {
     pub(super) novelty: Novelty,
     pub(super) time: Duration,
     pub(super) cpus: usize,
+    pub(super) effort: Effort,
 }
 
 /// The last part of the work: the failures that are left.
@@ -112,6 +92,19 @@ pub(super) struct LastFailures<'a, 'b> {
     share: Duration,
     workers: usize,
     work: &'a mut Work<'b>,
+}
+
+impl Step {
+    const fn is_diagnosis(self) -> bool {
+        matches!(self, Self::Diagnose { .. })
+    }
+}
+
+impl Task {
+    /// The time of workers that it has taken from the share of diagnoses.
+    fn cost(self) -> Duration {
+        self.cpus * machine_time().saturating_sub(self.began)
+    }
 }
 
 impl Failures {
@@ -124,39 +117,44 @@ impl Failures {
     ) -> Option<(Task, Job)> {
         let (step, job) =
             self.next_run_to_keep(shard).or_else(|| self.next_diagnosis(plan, shard, allowance?))?;
-        let task = Task { step, began: machine_time() };
+        let (time, cpus) = match &job {
+            Job::Diagnose(options) => (Duration::from_secs_f64(options.within_s), options.cpus as u32),
+            _ => (Duration::ZERO, 0),
+        };
+        let task = Task { step, began: machine_time(), time, cpus };
         self.tried.insert(step);
         self.in_progress.push(task);
         Some((task, job))
     }
 
-    /// The least novelty for which a search begins a diagnosis now.
-    ///
-    /// A diagnosis takes as long as many runs, so it waits for the first run of each nemesis.
-    pub(super) fn novelty_needed(&self, pace: &Pace) -> Option<Novelty> {
-        let &Pace { workers, untried_nemeses, trial_cost, spent, budget } = pace;
-        let is_last_part = budget.mul_f64(LAST_PART_FROM) <= spent;
-        if 0 < untried_nemeses && !is_last_part {
-            return None;
+    pub(super) fn diagnoses(&self) -> Diagnoses {
+        let in_progress = self.in_progress.iter().filter(|task| task.step.is_diagnosis());
+        Diagnoses {
+            begun: self.tried.iter().filter(|step| step.is_diagnosis()).count(),
+            in_progress: in_progress.clone().count(),
+            cost: self.took + in_progress.map(|task| task.cpus * task.time).sum(),
         }
-        let has_diagnosed = self.tried.iter().any(|step| matches!(step, Step::Diagnose { .. }));
-        let share = match (is_last_part, has_diagnosed) {
-            (true, _) => SHARE_IN_LAST_PART,
-            (false, true) => SHARE_AFTER_FIRST,
-            (false, false) => SHARE_IN_SEARCH,
-        };
-        let is_early = spent < budget.mul_f64(FIRST_DIAGNOSIS_BY);
-        let next_cost = if is_early { TRIALS_OF_DIAGNOSIS * trial_cost } else { Duration::ZERO };
-        let has_share = self.in_progress.len() < workers.div_ceil(2)
-            && self.took + next_cost <= spent.mul_f64(share * workers as f64);
-        if has_share { Some(Novelty::Unlikely) } else { is_last_part.then_some(Novelty::Faults) }
+    }
+
+    pub(super) fn progress(&self) -> Vec<DiagnosisProgress> {
+        let now = machine_time();
+        let steps = self.steps.iter();
+        steps
+            .map(|(&bucket, &(step, until))| DiagnosisProgress {
+                bucket,
+                step,
+                time_left: until.saturating_sub(now),
+            })
+            .collect()
     }
 
     /// Forgets the tasks whose workers were ended.
     pub(super) fn abandon(&mut self) {
         for task in self.in_progress.drain(..) {
             self.tried.remove(&task.step);
+            self.took += task.cost();
         }
+        self.steps.clear();
     }
 
     fn is_diagnosing(&self, bucket: &Bucket) -> bool {
@@ -202,10 +200,7 @@ impl Failures {
             )
         });
         open.into_iter().find_map(|bucket| {
-            let mut options = diagnose_options(bucket, plan, shard, allowance)?;
-            if novelty(bucket) != Novelty::Symptom {
-                options.explain_s = 0.0;
-            }
+            let options = diagnose_options(bucket, plan, shard, allowance)?;
             Some((Step::Diagnose { bucket: bucket.id }, Job::Diagnose(options)))
         })
     }
@@ -227,9 +222,32 @@ impl Novelty {
 }
 
 impl Work<'_> {
+    pub(crate) fn note_news(&mut self, id: u64, news: News) -> io::Result<()> {
+        match news {
+            News::Began { step, until } => _ = self.failures.steps.insert(id, (step, until)),
+            News::Decided => {
+                // The failure is announced first.
+                self.tick()?;
+                let shard = &self.shard;
+                let is_new = |bucket: &&Bucket| {
+                    !bucket.group.failure.is_known && Novelty::of(bucket, shard) == Novelty::Symptom
+                };
+                if let Some(bucket) = shard.buckets.iter().find(|bucket| bucket.id == id).filter(is_new)
+                    && self.plan.goals.has_search()
+                {
+                    self.reporter.report(Event::Decided { shard, bucket })?;
+                }
+            }
+        }
+        Ok(())
+    }
+
     pub(super) fn finish_task(&mut self, task: Task, answer: Answer) -> io::Result<()> {
         self.failures.in_progress.retain(|other| *other != task);
-        self.failures.took += machine_time().saturating_sub(task.began);
+        self.failures.took += task.cost();
+        if let Step::Diagnose { bucket } = task.step {
+            self.failures.steps.remove(&bucket);
+        }
         match (task.step, answer) {
             (Step::Keep(run), Answer::Kept(record)) => self.note_kept(run, record),
             (Step::Diagnose { bucket }, Answer::Diagnosed(diagnosed)) => {
@@ -322,6 +340,25 @@ impl<'a, 'b> LastFailures<'a, 'b> {
         }
         Self { share: work.time_left() / rounds, workers, work }
     }
+
+    fn allowance(&self, cpus: usize) -> Allowance {
+        let Work { plan, shard, failures, .. } = &*self.work;
+        let complete =
+            Allowance { novelty: Novelty::Details, time: Duration::MAX, cpus, effort: Effort::Complete };
+        if plan.goals.completes_diagnoses {
+            return complete;
+        }
+        let Some(budget) = plan.goals.budget.filter(|_| plan.goals.has_search()) else {
+            return Allowance { time: self.share.min(self.work.time_left()), ..complete };
+        };
+        if shard.is_cut_short {
+            let time = self.work.time_left().mul_f64(FAIL_FAST_SHARE);
+            return Allowance { novelty: Novelty::Symptom, time, cpus, effort: Effort::Shrinking };
+        }
+        let time = self.work.time_to_diagnose().unwrap_or_default();
+        let share_left = failures.diagnoses().share_left(budget, self.workers) / cpus as u32;
+        Allowance { novelty: Novelty::Symptom, time: time.min(share_left), cpus, effort: Effort::Brief }
+    }
 }
 
 impl<'b> Scheduler<'b> for LastFailures<'_, 'b> {
@@ -329,18 +366,11 @@ impl<'b> Scheduler<'b> for LastFailures<'_, 'b> {
 
     /// A diagnosis without any time still gives the failure a name.
     fn next(&mut self) -> Option<(Task, Job)> {
-        let goals = &self.work.plan.goals;
-        let (novelty, time) = match (goals.completes_diagnoses, goals.has_search()) {
-            (true, _) => (Novelty::Details, Duration::MAX),
-            (false, true) => (Novelty::Symptom, self.work.time_to_diagnose().unwrap_or_default()),
-            (false, false) => (Novelty::Details, self.share.min(self.work.time_left())),
-        };
+        let cpus = if self.work.failures.in_progress.is_empty() { self.workers } else { 1 };
+        let allowance = self.allowance(cpus);
+        let without_time = Allowance { novelty: Novelty::Unlikely, time: Duration::ZERO, ..allowance };
         let Work { failures, plan, shard, .. } = &mut *self.work;
-        let cpus = if failures.in_progress.is_empty() { self.workers } else { 1 };
-        let without_time = Allowance { novelty: Novelty::Unlikely, time: Duration::ZERO, cpus };
-        failures
-            .next(plan, shard, Some(Allowance { novelty, time, cpus }))
-            .or_else(|| failures.next(plan, shard, Some(without_time)))
+        failures.next(plan, shard, Some(allowance)).or_else(|| failures.next(plan, shard, Some(without_time)))
     }
 
     fn done(&mut self, task: Task, answer: Answer) -> io::Result<()> {
@@ -403,17 +433,19 @@ fn diagnose_options(
     bucket: &Bucket,
     plan: &Plan,
     shard: &Shard,
-    Allowance { time, cpus, .. }: Allowance,
+    Allowance { time, cpus, effort, .. }: Allowance,
 ) -> Option<DiagnoseOptions> {
     let failure = &bucket.group.failure;
     let cell = &plan.goals.cells[bucket.group.first().cell];
     let usual = match (failure.digest, cell.is_of_search) {
         (Some(_), _) => TIME_SIMULATED,
+        (None, true) if effort == Effort::Shrinking => time,
         (None, true) => TIME_IN_SEARCH,
         (None, false) => TIME_REAL,
     };
     let within_s = plan.goals.shrink.unwrap_or(usual).min(time).as_secs_f64();
     Some(DiagnoseOptions {
+        bucket: bucket.id,
         run: failure.record.clone()?,
         symptom: bucket.identity.clone(),
         workload: workload_of(cell),
@@ -422,46 +454,7 @@ fn diagnose_options(
         nemeses: failure.nemeses.clone(),
         others: open_findings(cell, plan, shard),
         within_s,
-        explain_s: if cell.is_of_search { EXPLAIN_SHARE * within_s } else { 0.0 },
+        // Whoever sets the time of a diagnosis wants all of its steps.
+        effort: if cell.is_of_search && plan.goals.shrink.is_none() { effort } else { Effort::Complete },
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn may_begin(untried_nemeses: usize, trial_cost_s: u64, spent_minutes: u64) -> bool {
-        let pace = Pace {
-            workers: 2,
-            untried_nemeses,
-            trial_cost: Duration::from_secs(trial_cost_s),
-            spent: Duration::from_mins(spent_minutes),
-            budget: Duration::from_mins(10),
-        };
-        Failures::default().novelty_needed(&pace).is_some()
-    }
-
-    #[test]
-    fn later_diagnoses_get_a_tenth_of_the_first_half() {
-        let may_begin_after = |took_s| {
-            let tried = [Step::Diagnose { bucket: 1 }].into();
-            let failures = Failures { tried, took: Duration::from_secs(took_s), ..Failures::default() };
-            let spent = Duration::from_secs(200);
-            let pace =
-                Pace { workers: 2, untried_nemeses: 0, trial_cost: Duration::ZERO, spent, budget: 3 * spent };
-            failures.novelty_needed(&pace).is_some()
-        };
-        assert_eq!([39, 41].map(may_begin_after), [true, false]);
-    }
-
-    #[test]
-    fn a_diagnosis_waits_for_untried_nemeses_until_half_of_the_budget_is_spent() {
-        assert_eq!([may_begin(3, 1, 1), may_begin(0, 1, 1), may_begin(3, 1, 5)], [false, true, true]);
-    }
-
-    #[test]
-    fn a_slow_diagnosis_waits_for_its_share_until_a_quarter_of_the_budget_is_spent() {
-        assert_eq!([may_begin(0, 2, 1), may_begin(0, 2, 2)], [false, true]);
-        assert_eq!([may_begin(0, 60, 2), may_begin(0, 60, 3)], [false, true]);
-    }
 }

@@ -6,26 +6,27 @@ use std::path::Path;
 use std::time::Duration;
 
 use engine::judge::analyzed_run::rewrite_page;
-use engine::{Case, StoredRun, Test};
+use engine::{Case, Test};
 use processes::interrupt;
+use processes::pool::send;
 use record::aggregate::failure::Failure;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::Shrunk;
+use record::causality::Causality;
 use record::counted;
 use record::finding::{Finding, Needs, RetestVerdict, Retested};
 use record::results::{Cause, Results, VerdictKind};
 use record::store::RunDirectory;
-use record::store::scratch::Scratch;
-use trials::explain::Question;
 use trials::finding::{self, Moments, Request, Resources, Retest, Subject};
 
 use super::Worker;
 use crate::excuse;
-use crate::job::{Answer, DiagnoseOptions, Diagnosed, RetestTarget};
+use crate::job::{Answer, DiagnoseOptions, Diagnosed, Reply, RetestTarget};
 
 impl Worker<'_> {
     pub(super) fn diagnose(&self, options: &DiagnoseOptions) -> io::Result<Answer> {
         let DiagnoseOptions {
+            bucket,
             run,
             symptom,
             workload,
@@ -34,7 +35,7 @@ impl Worker<'_> {
             nemeses,
             others,
             within_s,
-            explain_s,
+            effort,
         } = options;
         let run = &RunDirectory::open(run);
         let request = Request {
@@ -44,18 +45,19 @@ impl Worker<'_> {
             workload: workload.as_deref(),
             seeks_second_cause: *seeks_second_cause,
         };
-        let finding::Diagnosed { diagnosis, smallest, same_faults_as, second_cause } = finding::diagnose(
+        let finding::Diagnosed { diagnosis, smallest, second_cause } = finding::diagnose(
             request,
+            *effort,
             &Resources { cpus: *cpus, ..self.resources(Duration::from_secs_f64(*within_s))? },
             self.registry,
+            // If the campaign has ended, so will this process.
+            &|news| drop(send(&mut io::stdout(), &Reply::News { bucket: *bucket, news })),
         )?;
         let mut shrunk = None;
         if let Some(smallest) = smallest {
             rewrite_page(run)?;
             let case = Case::load(&smallest.folder, self.registry)?;
             let families = BTreeSet::from_iter(smallest.results.injected().map(|fault| fault.family.clone()));
-            let is_explained =
-                0.0 < *explain_s && case.test.execution().is_deterministic() && same_faults_as.is_none();
             shrunk = Some(Shrunk {
                 record: diagnosis.run.clone(),
                 size: format!(
@@ -66,11 +68,7 @@ impl Worker<'_> {
                 ),
                 needs: Some(diagnosis.finding.needs_in_words()),
                 nemeses: (!nemeses.is_empty()).then_some(families),
-                decided: if is_explained {
-                    self.explain(&smallest, &case, Duration::from_secs_f64(*explain_s))?
-                } else {
-                    None
-                },
+                decided: Causality::read(&smallest.folder).ok().and_then(|causality| causality.decided()),
             });
         }
         let second_cause = second_cause.map(|run| self.outcome_of(run.folder.path())).transpose()?;
@@ -127,20 +125,6 @@ impl Worker<'_> {
             excuse::apply(&self.known, failure);
         }
         Ok(outcome)
-    }
-
-    /// When the failure of `run` became inevitable, if that is found within `budget`. Its page then shows that too.
-    fn explain(&self, run: &StoredRun, case: &Case, budget: Duration) -> io::Result<Option<String>> {
-        let Some(failure) = &Failure::of(&run.results) else { return Ok(None) };
-        let scratch = Scratch::create(self.store.root(), "explain")?;
-        let question = Question { run, case, failure, scratch: &scratch.store, jobs: 1, budget };
-        let causality = match question.answer(|_, _| {}) {
-            Ok(causality) => causality,
-            Err(error) => return Ok(Some(format!("unknown: {error}"))),
-        };
-        let Some(jump) = causality.jump else { return Ok(None) };
-        trials::explain::keep(&causality, &run.folder)?;
-        Ok(Some(jump.when()))
     }
 }
 

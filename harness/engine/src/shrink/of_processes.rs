@@ -24,6 +24,8 @@ use std::time::Duration;
 use nemesis_policy::Fault;
 use nemesis_policy::run_choices::SAME_START_STEP;
 use nemesis_policy::{Episode, FaultFamily, FaultId, Target, Trigger};
+use record::Moment;
+use record::results::Results;
 use record::text::quantity::{Count, Rate};
 use replication::NodeId;
 
@@ -58,6 +60,9 @@ const SAME_TIMES_ONE_IN_SIMULATED: u64 = 8;
 /// See [`with_last_faults`].
 const LAST_FAULT_COUNTS: [usize; 3] = [3, 6, 12];
 const MANY_FAULTS: usize = 10;
+
+/// See [`with_faults_since`].
+const PREPARING_FAULT_COUNTS: [usize; 2] = [3, 7];
 
 /// Proposes smaller cases, and remembers what it has proposed.
 #[derive(Debug)]
@@ -155,14 +160,38 @@ impl Candidate {
 /// Short cases with only the few faults before the anomaly, with one seed after another. A failure that needs a race is gone when any
 /// earlier fault is removed, because that changes the timing of all that follows. But with the right faults it soon shows again.
 pub(super) fn with_last_faults(case: &Case, seeds: u64) -> impl Iterator<Item = Case> + use<> {
+    let faults = case.schedule.episodes().len();
+    let counts = LAST_FAULT_COUNTS.into_iter().filter(|count| MANY_FAULTS.max(2 * count) <= faults);
+    by_turns(counts.filter_map(|count| only_last_faults(case, count)).collect(), seeds)
+}
+
+/// The same with the faults that began after the moment `since` of the run with these `results`, and with a few before them, which may
+/// have prepared that moment.
+pub fn with_faults_since(
+    case: &Case,
+    results: &Results,
+    since: Moment,
+    seeds: u64,
+) -> impl Iterator<Item = Case> + use<> {
     let episodes = case.schedule.episodes();
-    let shortened = |count: usize| {
-        let (earlier, last) = episodes.split_at(episodes.len() - count);
-        let last = if case.test.has_churn() { as_first_turns(earlier, last) } else { last.to_vec() };
-        pauses::begin_early(&with_faults(case, last)?)
+    let is_later = |episode: &&Episode| {
+        results.injected().any(|fault| fault.id == episode.id.0 && since <= fault.begin())
     };
-    let counts = LAST_FAULT_COUNTS.into_iter().filter(|count| MANY_FAULTS.max(2 * count) <= episodes.len());
-    let cases: Vec<Case> = counts.filter_map(shortened).collect();
+    let later = episodes.iter().filter(is_later).count();
+    let counts = PREPARING_FAULT_COUNTS.into_iter().map(|earlier| earlier + later);
+    let counts = counts.filter(|count| 3 * count <= 2 * episodes.len());
+    by_turns(counts.filter_map(|count| only_last_faults(case, count)).collect(), seeds)
+}
+
+fn only_last_faults(case: &Case, count: usize) -> Option<Case> {
+    let episodes = case.schedule.episodes();
+    let (earlier, last) = episodes.split_at(episodes.len() - count);
+    let last = if case.test.has_churn() { as_first_turns(earlier, last) } else { last.to_vec() };
+    pauses::begin_early(&with_faults(case, last)?)
+}
+
+/// Each of the `cases` with one seed after another.
+fn by_turns(cases: Vec<Case>, seeds: u64) -> impl Iterator<Item = Case> {
     (0..seeds).flat_map(move |number| Vec::from_iter(cases.iter().map(|case| reseeded(case, number))))
 }
 

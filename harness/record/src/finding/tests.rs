@@ -25,6 +25,7 @@ fn lost_append(needs: &str) -> Diagnosis {
         reduced: true,
         schedule: needs.to_owned(),
         exact_schedule: None,
+        variations_time_limit_ms: None,
         symptom: Signature::new("kv", "lost-append").into(),
         other_symptoms: [].into(),
         needs: needs.split_terminator(", ").map(need).collect(),

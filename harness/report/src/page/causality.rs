@@ -6,7 +6,9 @@ use record::causality::{Causality, Point};
 use record::results::Results;
 
 use super::escaped;
-use crate::causality::{commands, evidence, faults, headline, logs};
+use crate::causality::{
+    NEEDED_HEADING, commands, decided, evidence, faults, faults_in, headline, logs, method, steps,
+};
 
 /// The size of the drawing, and the area of its curve.
 const WIDTH: f64 = 960.0;
@@ -23,28 +25,59 @@ const TIME_LABELS: i64 = 6;
 
 /// `name` is that of the run, quoted for a shell.
 pub(super) fn html(causality: &Causality, results: &Results, name: &str) -> String {
+    // A search finds only the window.
+    let has_futures = !causality.points.is_empty() || causality.window.is_none();
+    let futures = if has_futures { of_futures(causality, results, name) } else { String::new() };
+    format!("<div id=\"causality\">\n{futures}{}</div>\n", of_reruns(causality, results))
+}
+
+fn of_reruns(causality: &Causality, results: &Results) -> String {
+    let Some(window) = causality.window else { return String::new() };
+    let mut html = format!(
+        "<h2>When it was decided</h2>\n<p>{} <button class=\"show\" data-at=\"{}\">Show</button></p>\n{}",
+        escaped(&decided(window)),
+        window.begin().0 / 1_000,
+        list(&faults_in(window, results))
+    );
+    if let Some(needed) = &causality.needed {
+        let steps = escaped_lines(&steps(needed, results));
+        html += &format!("<h2>{NEEDED_HEADING}</h2>\n<p>{}</p>\n", escaped(&method(needed)));
+        html.extend((!steps.is_empty()).then(|| format!("<pre>{steps}</pre>\n")));
+    }
+    html
+}
+
+fn list(items: &[String]) -> String {
+    let items: String = items.iter().map(|item| format!("<li>{}</li>\n", escaped(item))).collect();
+    format!("<ul>\n{items}</ul>\n")
+}
+
+fn escaped_lines(lines: &[String]) -> String {
+    Vec::from_iter(lines.iter().map(|line| escaped(line))).join("\n")
+}
+
+fn of_futures(causality: &Causality, results: &Results, name: &str) -> String {
     let show = causality.jump.map_or_else(String::new, |jump| {
         format!(" <button class=\"show\" data-at=\"{}\">Show</button>", jump.before.at.0 / 1_000)
     });
     let mut html = format!(
-        "<div id=\"causality\">\n<h2>{}</h2>\n<p>{}{show}</p>\n{}",
+        "<h2>{}</h2>\n<p>{}{show}</p>\n{}",
         escaped(&headline(causality)),
         escaped(&evidence(causality)),
         curve(causality, results)
     );
     if let Some(jump) = causality.jump {
-        let faults: String =
-            faults(jump, results).iter().map(|fault| format!("<li>{}</li>\n", escaped(fault))).collect();
+        let faults = list(&faults(jump, results));
         let commands: String = commands(causality, name)
             .iter()
             .map(|(purpose, command)| {
                 format!("<dt>{purpose}</dt><dd><code>{}</code></dd>\n", escaped(command))
             })
             .collect();
-        let logs = Vec::from_iter(logs(causality).iter().map(|line| escaped(line))).join("\n");
-        html += &format!("<ul>\n{faults}</ul>\n<pre>{logs}</pre>\n<dl>\n{commands}</dl>\n");
+        let logs = escaped_lines(&logs(causality));
+        html += &format!("{faults}<pre>{logs}</pre>\n<dl>\n{commands}</dl>\n");
     }
-    html + "</div>\n"
+    html
 }
 
 fn curve(causality: &Causality, results: &Results) -> String {

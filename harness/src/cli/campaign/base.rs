@@ -16,7 +16,7 @@ use record::finding::{Finding, Retested};
 use record::results::Results;
 use record::store::RunDirectory;
 use report::terminal;
-use trials::finding::{Request, diagnose};
+use trials::finding::{Request, describe};
 use trials::{Registry, Settings};
 
 use crate::cli::CliError;
@@ -182,8 +182,8 @@ impl Base for Repeater<'_> {
             seeks_second_cause: false,
         };
         let described =
-            diagnose(request, &resources(&self.store, Duration::ZERO).ok()?, &crate::registry()).ok()?;
-        self.retest(cell, &described.diagnosis.finding)
+            describe(request, &resources(&self.store, Duration::ZERO).ok()?, &crate::registry()).ok()?;
+        self.retest(cell, &described.finding)
     }
 
     fn repeat(&self, cell: &Cell, seed: u64) -> Option<Results> {

@@ -1,5 +1,6 @@
 //! `tribunal keep`: writes a finding to a file. A run, or a finding for which a search had too little time, is diagnosed first.
 
+use std::cell::RefCell;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -7,6 +8,7 @@ use campaign::regressions;
 use clap::Args;
 use engine::Case;
 use histories::plain;
+use processes::host::machine_time;
 use record::aggregate::identity::Identity;
 use record::exit_code::{UNKNOWN, VALID};
 use record::finding::{Entry, Finding, Ledger, Relation};
@@ -14,9 +16,10 @@ use record::results::Results;
 use record::store::RunDirectory;
 use record::text::duration;
 use record::text::quoting::{path, shell};
+use report::progress_bar::{ProgressDisplay, ProgressMode};
 use report::terminal::print;
 use serde_json::json;
-use trials::finding::{self, Request, first_symptom};
+use trials::finding::{self, Effort, News, Request, first_symptom};
 use trials::{Registry, RunOptions};
 
 use super::{observation, resources};
@@ -109,8 +112,11 @@ impl KeepArgs {
         ))?;
         let workload = known.and_then(|finding| finding.setting("workload-file"));
         let request = Request { run, symptom: &symptom, others: &[], workload, seeks_second_cause: false };
+        let resources = resources(&self.store, self.budget)?;
+        let display = RefCell::new(ProgressDisplay::new(ProgressMode::Auto));
+        let watch = |news| show_step(news, self.budget, &mut display.borrow_mut());
         let mut diagnosis =
-            finding::diagnose(request, &resources(&self.store, self.budget)?, registry)?.diagnosis;
+            finding::diagnose(request, Effort::Complete, &resources, registry, &watch)?.diagnosis;
         diagnosis.finding.name = known.map(|finding| finding.name.clone()).unwrap_or_default();
         finding::localize(&mut diagnosis.finding);
         let kept = Vec::from_iter(regressions::findings_in(&project::regressions()?).into_values());
@@ -119,5 +125,14 @@ impl KeepArgs {
         // The program may have been fixed since, or the budget may be shorter than that of the search.
         let better = known.filter(|known| known.quality() > diagnosis.finding.quality());
         Ok(better.cloned().unwrap_or(Finding { name, ..diagnosis.finding }))
+    }
+}
+
+fn show_step(news: News, budget: Duration, display: &mut ProgressDisplay) {
+    if let News::Began { step, until } = news {
+        let left = until.saturating_sub(machine_time());
+        display.show(budget.saturating_sub(left), || {
+            format!("{step} ({} s of the budget left)", left.as_secs())
+        });
     }
 }

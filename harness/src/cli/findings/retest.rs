@@ -21,6 +21,7 @@ use record::store::RunDirectory;
 use record::text::duration;
 use record::text::quantity::Count;
 use record::text::quoting::{path, shell};
+use report::progress_bar::{ProgressDisplay, ProgressMode};
 use report::terminal::{coloured, print};
 use serde::Serialize;
 use trials::config::settings::SettingsError;
@@ -37,8 +38,6 @@ const BISECT_SKIP: u8 = 125;
 const BISECT_ABORT: u8 = 130;
 
 const JOBS_MAX: u64 = 64;
-
-const PROGRESS_WIDTH: usize = 100;
 
 /// The time between two lines of progress in a log.
 const LOG_INTERVAL: Duration = Duration::from_secs(15);
@@ -291,25 +290,21 @@ impl ProgressLog {
 /// Runs `retest`, and shows where it stands: in one line of a terminal, or else in a line now and then.
 pub(in crate::cli) fn with_progress(retest: Retest<'_>, others: &[Finding]) -> io::Result<Retested> {
     let is_terminal = io::stderr().is_terminal();
+    let mut display = ProgressDisplay::new(ProgressMode::Auto.on_terminals());
     let mut log = ProgressLog { last_line: None, budget: retest.resources.time };
     // A bisection compares builds that are far apart, and `--attempts` and `--failures` ask for variations.
     let is_plain_retest =
         retest.moments == Moments::Any && retest.attempts_max.is_none() && retest.failures_max <= 1;
     let reruns = if is_plain_retest { Reruns::Wanted } else { Reruns::Skipped };
-    let retested = retest.run_with(reruns, others, &mut |progress| {
+    retest.run_with(reruns, others, &mut |progress| {
         if matches!(progress.stage, Stage::Note(_)) {
-            let width = if is_terminal { PROGRESS_WIDTH } else { 0 };
-            show(format_args!("{:width$}\n", progress.to_string()));
+            display.beside(|| show(format_args!("{progress}\n")));
         } else if is_terminal {
-            show(format_args!("\r{:PROGRESS_WIDTH$}\r", progress.to_string()));
+            display.show(Duration::ZERO, || progress.to_string());
         } else if log.wants(&progress) {
             show(format_args!("{progress}\n"));
         }
-    });
-    if is_terminal {
-        show(format_args!("\r{:PROGRESS_WIDTH$}\r", ""));
-    }
-    retested
+    })
 }
 
 /// Adds the other failure that has ended a retest, and returns its name. No finding changes its state.

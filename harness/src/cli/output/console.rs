@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use std::time::Duration;
 
 use build_info::COMMIT;
-use campaign::event::{Event, Reporter};
+use campaign::event::{DiagnosisProgress, Event, Reporter};
 use campaign::{Plan, progress};
 use processes::host::machine_time;
 use record::aggregate::identity::Identity;
@@ -19,7 +19,7 @@ use super::next_steps;
 use crate::cli::CliError;
 use crate::summary;
 
-/// A campaign shows progress from its first run on, or after this time.
+/// A search shows progress at once. Any other campaign does so from its first run on, or after this time.
 const SILENCE_MAX: Duration = Duration::from_secs(10);
 
 /// What standard output gets.
@@ -71,16 +71,18 @@ impl Console {
         Ok(())
     }
 
-    fn show(&mut self, plan: &Plan, shard: &Shard) {
+    fn show(&mut self, plan: &Plan, shard: &Shard, diagnoses: &[DiagnosisProgress]) {
         let runs = shard.runs() - *self.runs_before.get_or_insert(shard.runs());
         let took = self.took();
-        let has_begun = 0 < shard.runs() || !shard.canaries.is_empty();
+        let has_begun = 0 < shard.runs() || !shard.canaries.is_empty() || plan.goals.has_search();
         let rate = runs as f64 / took.as_secs_f64();
         match self.display {
-            ProgressDisplay::Live(_) => self.display.show(took, || progress::table(plan, shard, rate)),
-            ProgressDisplay::Plain { .. } if has_begun || SILENCE_MAX <= took => {
-                self.display.show(took, || progress::line(plan, shard, rate))
-            }
+            ProgressDisplay::Live(_) => self
+                .display
+                .show(took, || progress::table(plan, shard, rate) + &progress::diagnoses(diagnoses, shard)),
+            ProgressDisplay::Plain { .. } if has_begun || SILENCE_MAX <= took => self
+                .display
+                .show(took, || progress::line(plan, shard, rate) + &progress::diagnoses(diagnoses, shard)),
             ProgressDisplay::Plain { .. } | ProgressDisplay::None => {}
         }
     }
@@ -107,9 +109,14 @@ impl Reporter for Console {
             }
             (Event::Ran { .. } | Event::Failed { .. }, _) => {}
             (Event::Problem(sentence), _) => drop(CliError::harness(sentence).report()),
-            (Event::Worked { plan, shard }, _) => {
+            (Event::Worked { plan, shard, diagnoses }, _) => {
                 self.announce(plan, shard)?;
-                self.show(plan, shard);
+                self.show(plan, shard, diagnoses);
+            }
+            (Event::Decided { .. }, _) if matches!(self.display, ProgressDisplay::None) => {}
+            (Event::Decided { shard, bucket }, _) => {
+                let text = fitted(&progress::decided(bucket, shard), io::stderr());
+                self.display.beside(|| io::stderr().write_all(text.as_bytes()))?;
             }
         }
         Ok(())

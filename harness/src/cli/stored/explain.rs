@@ -1,4 +1,4 @@
-//! `tribunal explain`: finds the moment at which the failure of a simulated run became inevitable.
+//! `tribunal explain`: finds the moment at which the failure of a simulated run became inevitable, and the messages that it needs.
 
 use std::io::{self, Write as _};
 use std::path::PathBuf;
@@ -9,6 +9,7 @@ use campaign::pool::processors;
 use clap::Args;
 use engine::config::test_file::TestFile;
 use engine::{Case, StoredRun};
+use processes::host::machine_time;
 use processes::runner::CausalityError;
 use record::causality::Causality;
 use record::counted;
@@ -21,8 +22,10 @@ use record::text::quoting::{path, shell};
 use report::terminal;
 use serde_json::json;
 use trials::explain::Question;
+use trials::finding::{Resources, add_decisive_steps};
 use trials::{Registry, RunOptions};
 
+use crate::cli::findings::resources;
 use crate::cli::output::json::JsonArg;
 use crate::cli::stored::replay::{OLDER_CASE, find};
 use crate::cli::stored::shrink::goal::Goal;
@@ -97,7 +100,7 @@ impl ExplainArgs {
             Ok(causality) => {
                 let decided =
                     causality.jump.map(|jump| json!({"from_ns": jump.before.at, "until_ns": jump.after.at}));
-                self.json.print(&json!({"decided": decided, "futures": causality.trials(), "comparison": causality.comparison}))?;
+                self.json.print(&json!({"decided": decided, "futures": causality.trials(), "comparison": causality.comparison, "window": causality.window, "needed": causality.needed}))?;
                 Ok(conclude(&run, &causality)?)
             }
             Err(CausalityError::Io(error)) => Err(error.into()),
@@ -122,7 +125,18 @@ impl ExplainArgs {
             jobs: self.jobs.map_or_else(processors, Count::size),
             budget: self.budget,
         };
-        Ok(question.answer(show_progress))
+        let began = machine_time();
+        let mut causality = match question.answer(show_progress) {
+            Ok(causality) => causality,
+            Err(error) => return Ok(Err(error)),
+        };
+        let time = self.budget.saturating_sub(machine_time().saturating_sub(began));
+        let resources = Resources { cpus: question.jobs, ..resources(&self.store, time)? };
+        note("reruns the failure with all of its faults and new timing");
+        add_decisive_steps(&mut causality, run, case, &goal.failure, &resources, &mut |done, links| {
+            note(&format!("delays the messages of link {} of {links}", done + 1));
+        })?;
+        Ok(Ok(causality))
     }
 }
 
@@ -131,8 +145,12 @@ fn show_progress(causality: &Causality, refusal: Option<&str>) {
     let slowly = refusal.map_or_else(String::new, |reason| {
         format!("; without snapshots, because {}", histories::plain(reason))
     });
+    note(&format!("{}: {so_far}{slowly}", counted(causality.trials(), "future")));
+}
+
+fn note(line: &str) {
     // If standard error is closed, the search goes on without progress.
-    drop(writeln!(io::stderr(), "{}: {so_far}{slowly}", counted(causality.trials(), "future")));
+    drop(writeln!(io::stderr(), "{line}"));
 }
 
 fn conclude(StoredRun { folder: directory, results }: &StoredRun, causality: &Causality) -> io::Result<u8> {

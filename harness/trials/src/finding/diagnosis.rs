@@ -1,68 +1,57 @@
-//! Turns a failing run into a finding.
+//! Turns a failing run into a finding. The steps come in the order of their value:
 //!
-//! 1. [`random_words`] finds the words of an error that differ in each run.
-//! 2. If the faults of a finding with another wrong answer cause this one too, the diagnosis ends: one bug shows
-//!    differently in each workload.
-//! 3. Otherwise the run is shrunk.
-//! 4. [`moment`] finds the file operation at which a crash has to strike, if there is one.
-//! 5. The rate of the variations is measured. If `churn` has left many faults, the variations draw new ones.
-//! 6. [`necessity`] compares that rate with the rate under milder faults. The runs of the steps 4 to 6 are also compared by their features.
-//! 7. [`file_systems`] tries a loss of data on ext4, XFS and btrfs.
-//! 8. [`second_cause`] reports a wrong answer that a downtime has hidden, or looks for another bug with the same symptom.
+//! 1. The load is cut at the failure, and [`random_words`] finds the words of an error that differ in each run.
+//! 2. Reruns find the [window](super::window) in which the failure was decided. A search prints the finding then.
+//! 3. If the faults of [`other_findings`] cause this failure too, the diagnosis goes on at step 6.
+//! 4. [`shrinking`] tries the faults of the window alone, and then all other smaller cases.
+//! 5. [`measuring`] finds the [`moment`] of a crash, the rate of the variations, and the [`necessity`] of each kind of fault.
+//! 6. The [`conclusion`] keeps the smallest run. [`file_systems`] tries a loss of data on ext4, XFS and btrfs.
+//! 7. [`second_cause`] reports a wrong answer that a downtime has hidden, or looks for another bug with the same symptom.
 //!
-//! When the time is up, the finding has what is known by then.
+//! The [`Effort`] says how far steps 4 and 5 go. When the time is up, the finding has what is known by then.
 
+mod conclusion;
+mod effort;
 mod file_systems;
+mod measuring;
 mod moment;
 pub(super) mod necessity;
+mod news;
+mod other_findings;
 mod random_words;
 mod second_cause;
+mod shrinking;
 
 use std::collections::BTreeSet;
 use std::io;
-use std::sync::Arc;
+use std::time::Duration;
 
-use engine::judge::analyzed_run::{add_comparison, rewrite_page};
-use engine::shrink::{Shrinker, with_faults};
-use engine::workload::custom::CustomWorkload;
-use engine::{Case, StoredRun, Test};
-use nemesis_policy::Schedule;
+use engine::{Case, StoredRun};
+use processes::host::machine_time;
 use record::aggregate::failure::Failure;
 use record::aggregate::identity::Identity;
-use record::aggregate::signature::Signature;
 use record::aggregate::symptoms::Symptoms;
-use record::fault::promise::advice_on_crashes;
-use record::finding::{
-    Diagnosis, Evidence, FORMAT, FaultClass, Finding, Need, Needs, Rate, is_shown_in, is_wrong_answer,
-    may_have_one_cause,
-};
+use record::causality::Window;
+use record::finding::{Diagnosis, Finding, Need, Rate};
 use record::results::Results;
-use record::shrink::End;
 use record::store::RunDirectory;
 
-use self::second_cause::has_wrong_answer;
+pub use self::effort::Effort;
+pub use self::news::{News, Step};
 use super::experiments::{Attempt, Experiments, Resources};
-use super::file::{case_of, schedule_text, settings};
-use super::sample::{Sample, Seen, first_failing};
-use super::statistics::{RELIABLE_FAILURES, measure_rate};
+use super::reruns::Original;
 use super::variations::template_of;
+use super::window::find_window;
 use crate::Registry;
-use crate::shrink::{Attempts, exact_schedule};
-
-/// The most smaller cases that are tried.
-const SHRINK_TRIES_MAX: u64 = 10_000;
 
 /// The shares of the remaining time that the steps may take.
 const RANDOM_WORDS_SHARE: f64 = 0.3;
+const WINDOW_SHARE: f64 = 0.5;
 const OTHER_FAULTS_SHARE: f64 = 0.25;
-const SHRINK_SHARE: f64 = 0.45;
-const RATE_SHARE: f64 = 0.6;
+const WINDOW_FAULTS_SHARE: f64 = 0.4;
 
-/// The attempts with the faults of another finding.
-const OTHER_FAULTS_ATTEMPTS: u64 = 10;
-
-/// About five turns of `churn`.
-const RECORDED_TURN_FAULTS_MAX: usize = 12;
+/// The steps 3 to 5 leave this share for the window of the smallest run, and for the steps after that.
+const LAST_WINDOW_SHARE: f64 = 0.25;
 
 #[derive(Debug, Clone, Copy)]
 pub struct Request<'a> {
@@ -82,8 +71,6 @@ pub struct Diagnosed {
     pub diagnosis: Diagnosis,
     /// The smallest run. `None` if no other run than the original has failed.
     pub smallest: Option<StoredRun>,
-    /// The signature of the other finding whose faults cause this failure too.
-    pub same_faults_as: Option<Signature>,
     /// A run that the finding does not account for: it has a wrong answer, or lacks what the finding needs.
     pub second_cause: Option<StoredRun>,
 }
@@ -91,6 +78,9 @@ pub struct Diagnosed {
 /// What the experiments have shown so far.
 struct Investigation<'a> {
     experiments: Experiments<'a>,
+    watch: &'a dyn Fn(News),
+    /// The end of the whole diagnosis, by the machine's clock.
+    until: Duration,
     symptom: Identity,
     failure: Failure,
     /// The best failing run, and the template of its variations.
@@ -107,43 +97,37 @@ struct Investigation<'a> {
     wrong_answer: Option<Attempt>,
 }
 
-pub fn diagnose(request: Request<'_>, resources: &Resources, registry: &Registry) -> io::Result<Diagnosed> {
+pub fn diagnose(
+    request: Request<'_>,
+    effort: Effort,
+    resources: &Resources,
+    registry: &Registry,
+    watch: &dyn Fn(News),
+) -> io::Result<Diagnosed> {
     let original = stored_attempt(request.run, registry)?;
-    let mut investigation = Investigation::of(&original, request.symptom, resources)?;
+    let mut investigation = Investigation::of(&original, request.symptom, resources, watch)?;
     investigation.within(RANDOM_WORDS_SHARE, Investigation::find_random_words)?;
+
+    let window =
+        investigation.within(WINDOW_SHARE, |investigation| investigation.find_first_window(effort))?;
+    if let Some(window) = window.filter(|_| effort.is_reported()) {
+        investigation.keep_window(window, request.run)?;
+        watch(News::Decided);
+    }
+    let share = if window.is_some() && effort.is_reported() { 1.0 - LAST_WINDOW_SHARE } else { 1.0 };
     let relative = investigation
-        .within(OTHER_FAULTS_SHARE, |investigation| investigation.try_faults_of(request.others, registry))?;
-    if relative.is_none() {
-        investigation.shrink(resources, registry)?;
-        investigation.experiments.jobs.are_compared = true;
-        investigation.try_milder_faults_once()?;
-        investigation.find_moment(request.others)?;
-        if let Some(churn) = investigation.churn_in_place_of_faults(&original)? {
-            investigation.template = churn;
-            investigation.is_reduced = false;
-            investigation.measure()?;
-        } else {
-            investigation.measure()?;
-            investigation.confirm_needs()?;
-        }
-        investigation.experiments.jobs.are_compared = false;
-    }
-    let is_original =
-        investigation.run.directory.as_ref().is_some_and(|run| run.path() == request.run.path());
-    let smallest = if is_original { None } else { Some(investigation.experiments.keep(&investigation.run)?) };
-    if let Some(StoredRun { folder, results }) = &smallest {
-        investigation.run.directory = Some(folder.clone());
-        investigation.run.results = results.clone();
-        request.run.link_shrunk(folder)?;
-        rewrite_page(folder)?;
-    }
-    if let Some((run, comparison)) =
-        investigation.run.directory.as_ref().zip(investigation.experiments.spectrum.comparison())
-    {
-        add_comparison(run, comparison)?;
+        .within(share, |investigation| investigation.reduce(request, &original, window, effort, registry))?;
+
+    let has_other_run = !investigation.is_best_run(request.run);
+    let last_window = if has_other_run && effort.is_reported() { investigation.find_window()? } else { None };
+    let smallest = investigation.keep_smallest(request.run)?;
+    if let Some((window, smallest)) = last_window.zip(smallest.as_ref()) {
+        investigation.keep_window(window, &smallest.folder)?;
     }
     let mut diagnosis = investigation.conclude(request.workload)?;
-    diagnosis.evidence.file_systems = investigation.find_file_systems()?;
+    if effort.is_reported() {
+        diagnosis.evidence.file_systems = investigation.find_file_systems()?;
+    }
     if let Some(other) = relative {
         diagnosis.finding.needs =
             other.needs.iter().map(|need| Need { confirmed: false, ..need.clone() }).collect();
@@ -153,12 +137,7 @@ pub fn diagnose(request: Request<'_>, resources: &Resources, registry: &Registry
     if second_cause.is_none() && request.seeks_second_cause {
         second_cause = investigation.find_second_cause(&diagnosis.finding.needs, &original)?;
     }
-    Ok(Diagnosed {
-        diagnosis,
-        smallest,
-        same_faults_as: relative.map(|other| other.symptom.signature.clone()),
-        second_cause,
-    })
+    Ok(Diagnosed { diagnosis, smallest, second_cause })
 }
 
 /// What the run shows by itself, without any experiment.
@@ -172,7 +151,7 @@ pub(super) fn describe_attempt(
     workload: Option<&str>,
     resources: &Resources,
 ) -> io::Result<Diagnosis> {
-    Investigation::of(run, symptom, resources)?.conclude(workload)
+    Investigation::of(run, symptom, resources, &|_| {})?.conclude(workload)
 }
 
 fn stored_attempt(run: &RunDirectory, registry: &Registry) -> io::Result<Attempt> {
@@ -191,10 +170,18 @@ pub(super) fn failure_with(symptom: &Identity, results: &Results) -> io::Result<
 }
 
 impl<'a> Investigation<'a> {
-    fn of(run: &Attempt, symptom: &Identity, resources: &'a Resources) -> io::Result<Self> {
+    fn of(
+        run: &Attempt,
+        symptom: &Identity,
+        resources: &'a Resources,
+        watch: &'a dyn Fn(News),
+    ) -> io::Result<Self> {
         let failure = failure_with(symptom, &run.results)?;
+        let experiments = Experiments::new(&run.case, Some(symptom.clone()), resources)?;
         Ok(Self {
-            experiments: Experiments::new(&run.case, Some(symptom.clone()), resources)?,
+            until: experiments.until,
+            experiments,
+            watch,
             template: template_of(&run.case, &run.results, &failure),
             run: run.clone(),
             symptom: symptom.clone(),
@@ -222,174 +209,49 @@ impl<'a> Investigation<'a> {
         self.run = run;
     }
 
-    /// The first of the `others` whose faults cause this wrong answer too.
-    fn try_faults_of<'r>(
+    /// The steps 3 to 5. Returns the other finding whose faults cause this failure too, if there is one.
+    fn reduce<'r>(
         &mut self,
-        others: &'r [Finding],
+        request: Request<'r>,
+        original: &Attempt,
+        window: Option<Window>,
+        effort: Effort,
         registry: &Registry,
     ) -> io::Result<Option<&'r Finding>> {
-        for other in others {
-            let Some(template) = self.with_faults_of(other, registry) else { continue };
-            let Some(run) = first_failing(&template, OTHER_FAULTS_ATTEMPTS, &mut self.experiments)? else {
-                continue;
-            };
-            // A failure that needs no fault shows with the faults of any finding.
-            if let Some(faultless) = with_faults(&run.case, Vec::new())
-                && let Some(run) = self.experiments.reproduce(faultless)?
-            {
-                self.adopt(run);
-                return Ok(None);
-            }
-            self.adopt(run);
-            self.is_reduced = true;
-            return Ok(Some(other));
+        let relative =
+            self.within(OTHER_FAULTS_SHARE, |this| this.try_faults_of(request.others, registry))?;
+        if relative.is_some() {
+            return Ok(relative);
+        }
+        if let Some(window) = window.filter(|_| self.is_best_run(request.run)) {
+            self.within(WINDOW_FAULTS_SHARE, |this| this.try_faults_of_window(window))?;
+        }
+        self.shrink(effort, registry)?;
+        if effort.measures_large_cases() || !self.is_large() {
+            let deadline = machine_time().saturating_add(effort.time_after_shrinking());
+            self.experiments.until = self.experiments.until.min(deadline);
+            self.find_needs_and_rate(original, request.others, effort)?;
         }
         Ok(None)
     }
 
-    /// This workload with the faults of `other`. `None` if the failure is unlikely to be the bug of `other`.
-    fn with_faults_of(&self, other: &Finding, registry: &Registry) -> Option<Case> {
-        let is_other_answer =
-            may_have_one_cause(&other.symptom, &self.symptom) && !other.symptom.matches(&self.symptom);
-        let has_faults = other.needs.without_moments().are_met_by(&self.run.faults_before(&self.failure));
-        if !is_other_answer || !other.reduced || other.needs.is_empty() || !has_faults {
-            return None;
-        }
-        let this_test = self.template.test.clone();
-        // This machine may lack the file of the other workload.
-        let Case { test, schedule } = case_of(other, Some(this_test.system.clone()), registry).ok()?;
-        let Test { world, nodes, reserve, time_limit, seed, nemesis, .. } = test;
-        let test = Test { nodes, reserve, time_limit, seed, nemesis, ..this_test };
-        (test.world == world).then_some(Case { test, schedule })
+    /// A retest needs the window only as a way to shrink a large case.
+    fn find_first_window(&mut self, effort: Effort) -> io::Result<Option<Window>> {
+        if effort.is_reported() || self.is_large() { self.find_window() } else { Ok(None) }
     }
 
-    fn shrink(&mut self, resources: &Resources, registry: &Registry) -> io::Result<()> {
-        let symptom = &self.symptom.clone();
-        let Attempt { case, results, directory } = self.run.clone();
-        let mut symptoms = Symptoms::of(&results);
-        if symptom.detail.is_some() {
-            symptoms.narrow_to(symptom);
-        }
-        let exact = match &directory {
-            Some(directory) => exact_schedule(&case, directory)?,
-            None => case.schedule.clone(),
-        };
-        let time = self.experiments.time_left().mul_f64(SHRINK_SHARE);
-        let mut attempts = Attempts {
-            signature: Signature::of(&results).filter(|signature| *signature == symptom.signature),
-            interrupted: Arc::clone(&resources.interrupted),
-            jobs: resources.jobs_for(&case),
-            ..Attempts::new(self.experiments.scratch.store.clone(), Some(time))
-        }
-        .with_symptoms(symptoms);
-        let shrunk = Shrinker::new(&mut attempts, self.failure.clone(), SHRINK_TRIES_MAX)
-            .with_exact_schedule(exact)
-            .shrink_failing(case.clone(), results, |_, _| {})?;
-        self.is_reduced = shrunk.end == End::LocalMinimum;
-        let smaller = match &attempts.failed {
-            Some(run) => {
-                let Case { test, schedule } = Case::load(run, registry)?;
-                // The copies in the directory of the run will be removed.
-                let own = if test.own == case.test.own {
-                    case.test.own
-                } else {
-                    test.own.as_ref().and_then(|part| CustomWorkload::shipped(&part.name()))
-                };
-                Case { test: test.with(case.test.system, own), schedule }
-            }
-            None if case.test.execution().has_processes() || time.is_zero() => return Ok(()),
-            None => shrunk.case,
-        };
-        if is_shown_in(symptom, &shrunk.results) {
-            self.adopt(Attempt { case: smaller, results: shrunk.results, directory: attempts.failed.take() });
-        }
-        Ok(())
+    fn begin(&self, step: Step) {
+        (self.watch)(News::Began { step, until: self.until });
     }
 
-    /// The `original` case with its nemesis, if that is `churn` and many faults are left. Elections take a different time in every
-    /// variation, so a long chain of recorded turns falls out of step, and fails more rarely than new turns do.
-    fn churn_in_place_of_faults(&self, original: &Attempt) -> io::Result<Option<Case>> {
-        let is_long = self.template.schedule.episodes().len() > RECORDED_TURN_FAULTS_MAX;
-        if !is_long || !original.case.test.has_churn() {
-            return Ok(None);
-        }
-        let test = original.case.test.clone();
-        let schedule = Schedule::reactive(&test.nemesis, &test.roster()).map_err(io::Error::other)?;
-        Ok(schedule.map(|schedule| Case { test, schedule }))
-    }
-
-    fn measure(&mut self) -> io::Result<()> {
-        self.within(RATE_SHARE, |investigation| {
-            let mut sample = Sample::of(&investigation.template, &mut investigation.experiments);
-            investigation.rate = measure_rate(&mut sample)?;
-            let Seen { failing, others, symptoms, .. } = sample.end();
-            investigation.other_symptoms = symptoms.into_iter().filter(is_wrong_answer).collect();
-            investigation.wrong_answer = failing
-                .into_iter()
-                .chain(others.into_values())
-                .find(|attempt| has_wrong_answer(&attempt.results));
-            Ok(())
-        })
-    }
-
-    /// `workload` is the value of `--workload`, if it is known.
-    fn conclude(&self, workload: Option<&str>) -> io::Result<Diagnosis> {
+    /// That of the best run.
+    fn find_window(&mut self) -> io::Result<Option<Window>> {
         let Attempt { case, results, directory } = &self.run;
-        let directory = directory.as_ref().expect("the best run has been stored");
-        let is_reliable = self.rate.failed >= RELIABLE_FAILURES;
-        let symptoms = Symptoms::of(results);
-        let mut other_symptoms = &self.other_symptoms | &symptoms.identities();
-        other_symptoms.retain(|other| !other.matches(&self.symptom));
-        let headline = match symptoms.iter().find(|shown| shown.identity.matches(&self.symptom)) {
-            Some(shown) => shown.kind.meaning().headline.to_owned(),
-            None => self.symptom.failure(),
+        let Some(run) = Original::of(case, results, directory.as_ref(), &self.failure, &self.experiments)?
+        else {
+            return Ok(None);
         };
-        let finding = Finding {
-            format: FORMAT,
-            name: String::new(),
-            headline,
-            reduced: self.is_reduced,
-            schedule: schedule_text(&self.template.schedule),
-            exact_schedule: if is_reliable {
-                None
-            } else {
-                Some(schedule_text(&exact_schedule(case, directory)?))
-            },
-            symptom: self.symptom.clone(),
-            other_symptoms,
-            needs: self.needs(),
-            rate: self.rate,
-            test: settings(if is_reliable { &self.template.test } else { &case.test }, workload)?,
-        };
-        let roster = case.test.roster();
-        let stock = &roster.layout.stock;
-        let promise = case.test.system.manifest().and_then(|_| advice_on_crashes(&results.faults, &roster));
-        let stock_node =
-            results.exits.iter().find(|exit| stock.contains(&exit.node)).map(|exit| exit.node.to_string());
-        Ok(Diagnosis {
-            finding,
-            evidence: Evidence { stock_node, promise, ..Evidence::of(&self.symptom, directory, results)? },
-            run: directory.path().to_owned(),
-        })
-    }
-
-    /// The faults of the best run, with what the experiments have shown about each.
-    fn needs(&self) -> Needs {
-        let faults = self.run.faults_before(&self.failure);
-        let mut needs = Vec::new();
-        for fault in faults.iter() {
-            // Every run ends with the final kill, so it may only have come before the read that showed the failure.
-            if fault.family().is_none() && faults.iter().count() > 1 {
-                continue;
-            }
-            let has_moment =
-                fault.class() == FaultClass::Stall || fault.at == self.moment || !self.is_reduced;
-            needs.push(Need {
-                at: if has_moment { fault.at.clone() } else { None },
-                confirmed: self.confirmed.iter().any(|need| need.is_like(fault)),
-                ..fault.clone()
-            });
-        }
-        needs.into_iter().collect()
+        self.begin(Step::Window);
+        find_window(&run, &mut self.experiments)
     }
 }

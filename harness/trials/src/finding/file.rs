@@ -2,6 +2,7 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use build_info::COMMIT;
 use engine::config::test::SystemUnderTest;
@@ -104,6 +105,12 @@ pub(super) fn case_of(
     };
     let workload = stored.own.as_deref().map(load).transpose()?;
     case_with(finding, system, workload)
+}
+
+/// The template for the variations of `finding`, whose `case` this is.
+pub(super) fn template_of_finding(finding: &Finding, case: &Case) -> Case {
+    let time_limit = finding.variations_time_limit_ms.map_or(case.test.time_limit, Duration::from_millis);
+    Case { test: Test { time_limit, shrunk: true, ..case.test.clone() }, schedule: case.schedule.clone() }
 }
 
 /// The case of `finding` with this `system` and this custom `workload`, as this build of tribunal runs it.

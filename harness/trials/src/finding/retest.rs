@@ -10,6 +10,7 @@
 mod at_fork;
 mod old_build;
 mod progress;
+mod renamed_files;
 
 use std::io;
 use std::time::Duration;
@@ -30,13 +31,14 @@ use self::at_fork::{Compared, RERUNS_SHARE, is_common};
 use self::old_build::{Measurement, template_in};
 use self::progress::Watch;
 pub use self::progress::{Progress, Stage};
+use self::renamed_files::RenamedFiles;
+use engine::Case;
 use engine::judge::analyzed_run::rewrite_page;
-use engine::{Case, Test};
 
 use super::diagnosis::necessity::without_need;
-use super::diagnosis::{Request, describe_attempt, diagnose, failure_with};
+use super::diagnosis::{Effort, Request, describe_attempt, diagnose, failure_with};
 use super::experiments::{Attempt, Experiments, Resources};
-use super::file::{localize, stored_test};
+use super::file::{localize, stored_test, template_of_finding};
 use super::probes::{Moments, change_of, probes_of};
 use super::promise::Promise;
 use super::sample::{Sample, Seen};
@@ -92,6 +94,7 @@ struct Plan {
     measurement: Option<Measurement>,
     /// `None` unless reruns of the new build have passed or failed.
     fork: Option<AtFork>,
+    renamed: RenamedFiles,
 }
 
 /// What passing attempts are worth.
@@ -152,7 +155,7 @@ impl Retest<'_> {
         experiments.excused = self.excused.clone();
         experiments.findings =
             others.iter().filter(|other| self.subject.has_system_of(other)).cloned().collect();
-        let watch = &mut Watch { caller: watch, until: experiments.until };
+        let watch = &mut Watch::new(watch, experiments.until);
         let observed = self.observe(reruns, &mut plan, experiments, watch)?;
         plan.conclude(&observed, experiments)
     }
@@ -172,6 +175,7 @@ impl Retest<'_> {
             promise: Promise::of_test(&Case::load(run, self.registry)?.test),
             measurement: None,
             fork: None,
+            renamed: RenamedFiles::default(),
         };
         let Some(results) = files::optional(Results::read(&run.results()))? else { return Ok(plan) };
         plan.symptom = first_symptom(&results);
@@ -205,6 +209,17 @@ impl Retest<'_> {
             let mut observed = Observed::default();
             observed.tally.add(observed.seen.add(first, None, experiments));
             return Ok(observed);
+        }
+        if let Some(recorded) = self.recorded_build() {
+            plan.renamed = self.renamed_files(recorded, &plan.template, experiments)?;
+            let template = plan.renamed.apply_to(&plan.template);
+            if template != plan.template {
+                watch.report(Stage::Note(
+                    "your build has renamed the file at which a fault strikes, and the fault follows it"
+                        .to_owned(),
+                ));
+                plan.template = template;
+            }
         }
         let mut early = Observed::default();
         // The uncertainty of a rate with few failures costs more attempts than another measurement.
@@ -339,7 +354,8 @@ impl Retest<'_> {
         let others = &experiments.findings;
         let request = Request { run, symptom, others, workload: None, seeks_second_cause: false };
         let resources = experiments.part_of_resources(PROBE_DIAGNOSIS_SHARE);
-        let finding = diagnose(request, &resources, self.registry)?.diagnosis.finding;
+        let finding =
+            diagnose(request, Effort::Complete, &resources, self.registry, &|_| {})?.diagnosis.finding;
         // The build under test may have another manifest than the findings.
         let diagnosed = Description::from(&finding).of_any_manifest();
         Ok(others.iter().any(|other| Relation::between(other, diagnosed).may_be_same()))
@@ -353,20 +369,21 @@ impl Plan {
             finding.needs.iter().filter(|need| need.confirmed && need.class() > FaultClass::Stall);
         Ok(Self {
             exact: Case::parse(case.test.clone(), &finding.name, exact).map_err(io::Error::other)?,
-            template: Case { test: Test { shrunk: true, ..case.test.clone() }, ..case.clone() },
+            template: template_of_finding(finding, case),
             symptom: Some(finding.symptom.clone()),
             standard: Standard::Rate(finding.rate),
             need: strong_needs.max_by_key(|need| need.class()).cloned(),
             promise: Promise::of_test(&stored_test(finding)?),
             measurement: None,
             fork: None,
+            renamed: RenamedFiles::default(),
         })
     }
 
     /// Takes the smallest case and the rate of the build with the bug, if that build still fails.
     fn adopt(&mut self, measurement: Measurement) -> io::Result<()> {
         if let Some(finding) = &measurement.finding {
-            self.template = template_in(finding, &self.exact.test)?;
+            self.template = self.renamed.apply_to(&template_in(finding, &self.exact.test)?);
             self.standard = Standard::Rate(finding.rate);
         }
         self.measurement = Some(measurement);

@@ -92,11 +92,21 @@ impl Tally {
     }
 }
 
-pub(super) fn measure_rate(attempts: &mut dyn Attempts) -> io::Result<Rate> {
+/// `watch` gets each new rate.
+pub(super) fn measure_rate(attempts: &mut dyn Attempts, watch: &mut dyn FnMut(Rate)) -> io::Result<Rate> {
     let tally = count_until(attempts, |Tally { rate, .. }| {
+        watch(rate);
         rate.failed >= RATE_FAILURES || rate.attempts >= RATE_ATTEMPTS_MAX
     })?;
     Ok(tally.rate)
+}
+
+/// About how many attempts are left on both builds until a verdict, if the measurement goes on at this `rate`. Without any failure
+/// so far, that is a lower bound.
+pub(super) fn attempts_until_verdict(rate: Rate) -> u64 {
+    let attempts = (RATE_FAILURES * rate.attempts / rate.failed.max(1)).max(rate.attempts);
+    let needed = Rate { failed: RATE_FAILURES, attempts }.attempts_needed().unwrap_or_default();
+    attempts - rate.attempts + needed
 }
 
 /// Adds further `attempts` to an `earlier` measurement. `watch` gets each new sum.

@@ -21,7 +21,7 @@ use record::results::Results;
 use record::shrink::End;
 use record::store::{RunDirectory, Store};
 
-use super::Jobs;
+use super::{Jobs, Patience};
 
 /// How smaller cases are tried.
 #[derive(Debug)]
@@ -36,6 +36,8 @@ pub struct Attempts {
     pub signature: Option<Signature>,
     /// The time of the machine's clock at which the attempts end.
     pub until: Option<Duration>,
+    /// Ends the attempts at processes earlier.
+    pub patience: Option<Patience>,
     pub interrupted: Arc<AtomicBool>,
     /// The last real run that failed.
     pub failed: Option<RunDirectory>,
@@ -62,6 +64,7 @@ impl Attempts {
             seeds: 13,
             signature: None,
             until,
+            patience: None,
             interrupted,
             failed: None,
             jobs: Jobs::new(1),
@@ -122,7 +125,13 @@ impl Reproducer for Attempts {
     }
 
     fn stop(&self) -> Option<End> {
-        let late = || self.until.filter(|until| *until <= machine_time()).map(|_| End::OutOfTime);
-        self.interrupted.load(Ordering::Relaxed).then_some(End::Interrupted).or_else(late)
+        let now = machine_time();
+        let is_late = self.until.is_some_and(|until| until <= now)
+            || self.patience.is_some_and(|patience| patience.is_over(now));
+        if self.interrupted.load(Ordering::Relaxed) {
+            Some(End::Interrupted)
+        } else {
+            is_late.then_some(End::OutOfTime)
+        }
     }
 }

@@ -56,14 +56,21 @@ impl<P> Pool<P> {
 
     /// Waits until a worker has answered or died. `None` after the `timeout`, or a signal.
     pub fn wait<A: DeserializeOwned>(&mut self, timeout: Duration) -> io::Result<Option<Answered<P, A>>> {
+        let buffered = self.busy.iter().position(|(_, worker)| worker.has_buffered_answer());
+        let Some(index) = buffered.map_or_else(|| self.poll(timeout), |index| Ok(Some(index)))? else {
+            return Ok(None);
+        };
+        let (purpose, mut worker) = self.busy.remove(index);
+        Ok(Some(Answered { purpose, answer: worker.answer(), worker }))
+    }
+
+    /// The position of a worker whose pipe can be read.
+    fn poll(&self, timeout: Duration) -> io::Result<Option<usize>> {
         let mut pipes =
             Vec::from_iter(self.busy.iter().map(|(_, worker)| PollFd::new(worker.answers(), PollFlags::IN)));
         match poll(&mut pipes, Some(&Timespec::try_from(timeout).map_err(io::Error::other)?)) {
-            Ok(_) | Err(Errno::INTR) => {}
-            Err(error) => return Err(error.into()),
+            Ok(_) | Err(Errno::INTR) => Ok(pipes.iter().position(|pipe| !pipe.revents().is_empty())),
+            Err(error) => Err(error.into()),
         }
-        let Some(index) = pipes.iter().position(|pipe| !pipe.revents().is_empty()) else { return Ok(None) };
-        let (purpose, mut worker) = self.busy.remove(index);
-        Ok(Some(Answered { purpose, answer: worker.answer(), worker }))
     }
 }

@@ -5,6 +5,7 @@ mod fork;
 mod futures;
 mod search_memory;
 
+use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::io;
 use std::path::Path;
@@ -65,6 +66,17 @@ pub trait Runner: Executor + Debug {
     fn find_fork(&self, old: &Case, new: &Case, until: Duration, scratch: &Store) -> io::Result<Fork> {
         let _ = (old, new, until, scratch);
         Err(io::Error::other("only simulated processes can be compared"))
+    }
+
+    /// The files that the `new` build of a case writes under another name than the `old` one, by their old names.
+    fn find_renamed_files(
+        &self,
+        old: &Case,
+        new: &Case,
+        scratch: &Store,
+    ) -> io::Result<BTreeMap<String, String>> {
+        let _ = (old, new, scratch);
+        Ok(BTreeMap::new())
     }
 
     /// The schedule that repeats the run of `case` in `directory` exactly, as far as any does.

@@ -1,6 +1,7 @@
 //! Finds the [`Fork`] of two builds, from what their programs send and store.
 
 use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::rc::Rc;
 use std::time::Duration;
@@ -118,6 +119,35 @@ impl OutputLog {
         }
     }
 
+    /// The files that only this build writes, each with the one file that only the `new` build writes, and that begins with the same write.
+    pub(crate) fn files_renamed_in(&self, new: &Self) -> BTreeMap<String, String> {
+        let [old_files, new_files] = [self, new].map(Self::first_writes);
+        let mut renamed = BTreeMap::new();
+        for (old_name, old_writes) in old_files.iter().filter(|(name, _)| !new_files.contains_key(*name)) {
+            let mut successors = new_files
+                .iter()
+                .filter(|(name, writes)| !old_files.contains_key(*name) && !writes.is_disjoint(old_writes));
+            if let (Some((new_name, _)), None) = (successors.next(), successors.next()) {
+                renamed.insert((*old_name).to_owned(), (*new_name).to_owned());
+            }
+        }
+        renamed
+    }
+
+    /// For each file, the digests of the first write that each host makes to it.
+    fn first_writes(&self) -> BTreeMap<&str, BTreeSet<u64>> {
+        let mut written = BTreeSet::new();
+        let mut files: BTreeMap<&str, BTreeSet<u64>> = BTreeMap::new();
+        for Output { host, effect, .. } in &self.outputs {
+            if let Effect::Write { file, digest } = effect
+                && written.insert((host, file))
+            {
+                files.entry(file).or_default().insert(*digest);
+            }
+        }
+        files
+    }
+
     fn name(&self, host: HostId) -> NodeId {
         *self.hosts.get(usize::from(host.0)).or(self.hosts.last()).expect("there is a host for the clients")
     }
@@ -177,5 +207,24 @@ mod tests {
         assert_eq!(fork(&[(100, 1), (200, 2), (400, 4)]), at_third(Difference::Omits(send)));
         assert_eq!(fork(&[(100, 1), (200, 2), (301, 3)]), at_third(Difference::Timing));
         assert_eq!(fork(&[(100, 1), (200, 2), (400, 4), (500, 3)]), at_third(Difference::Timing));
+    }
+
+    fn writes(files: &[(&str, u64)]) -> OutputLog {
+        let output = |&(file, digest): &(&str, u64)| Output {
+            time: Duration::ZERO,
+            host: HostId(0),
+            effect: Effect::Write { file: file.to_owned(), digest },
+        };
+        OutputLog { outputs: files.iter().map(output).collect(), ..log(&[(0, 0)]) }
+    }
+
+    #[test]
+    fn a_file_is_renamed_only_if_exactly_one_new_file_begins_like_it() {
+        let old = writes(&[("state", 1), ("log", 2), ("state", 3)]);
+        let renamed = |files| Vec::from_iter(old.files_renamed_in(&writes(files)));
+        assert_eq!(renamed(&[("db", 1), ("log", 2), ("db", 4)]), [("state".to_owned(), "db".to_owned())]);
+        assert_eq!(renamed(&[("db", 1), ("state", 1), ("log", 2)]), []);
+        assert_eq!(renamed(&[("db", 1), ("copy", 1), ("log", 2)]), []);
+        assert_eq!(renamed(&[("db", 9), ("db", 1), ("log", 2)]), []);
     }
 }

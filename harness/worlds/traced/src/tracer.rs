@@ -1,5 +1,6 @@
 //! The runner of simulated processes.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 use std::rc::Rc;
@@ -117,6 +118,17 @@ impl Runner for Tracer {
     fn find_fork(&self, old: &Case, new: &Case, until: Duration, scratch: &Store) -> io::Result<Fork> {
         let old = OutputLog::record(&self.cases, old, until, scratch)?;
         Ok(old.fork_with(&OutputLog::record(&self.cases, new, until, scratch)?))
+    }
+
+    fn find_renamed_files(
+        &self,
+        old: &Case,
+        new: &Case,
+        scratch: &Store,
+    ) -> io::Result<BTreeMap<String, String>> {
+        let until = old.test.time_limit;
+        let old = OutputLog::record(&self.cases, old, until, scratch)?;
+        Ok(old.files_renamed_in(&OutputLog::record(&self.cases, new, until, scratch)?))
     }
 
     fn exact_schedule(&self, case: &Case, directory: &RunDirectory) -> io::Result<Schedule> {

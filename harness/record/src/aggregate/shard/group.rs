@@ -80,7 +80,7 @@ pub struct Shrunk {
     /// The nemeses that are enough for it, among those that a search had chosen.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nemeses: Option<BTreeSet<String>>,
-    /// When its failure became inevitable, in words.
+    /// When its failure was decided, in words.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub decided: Option<String>,
 }

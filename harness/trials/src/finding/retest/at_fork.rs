@@ -1,7 +1,7 @@
 //! Compares the build under test with the one that has the bug, from the moment at which they first differ.
 //!
 //! A deep failure needs a long chain of events, which few variations draw again. But a fixed program does exactly what the old one did,
-//! until the fix matters. A *rerun* keeps the failing run up to that fork, and its later faults, and draws only the timing anew.
+//! until the fix matters. So the [reruns](crate::finding::reruns) begin just before that fork.
 //!
 //! A rerun that fails shows that the bug is still there. Reruns that pass never make a finding fixed, because they all take one path to
 //! the bug: a partial fix can close that path, and so can a sleep.
@@ -11,7 +11,6 @@ use std::io;
 use std::time::Duration;
 
 use engine::{Case, Test};
-use nemesis_policy::schedule::Branch;
 use processes::runner::{Difference, Fork};
 use record::finding::{AtFork, Rate};
 use record::results::Results;
@@ -21,14 +20,13 @@ use record::text::duration::nanos;
 use super::progress::{Stage, Watch};
 use super::{Plan, Retest};
 use crate::RunOptions;
-use crate::explain::AFTER_SHOWN;
 use crate::finding::diagnosis::failure_with;
 use crate::finding::experiments::Experiments;
 use crate::finding::promise::take_build;
+use crate::finding::reruns::Original;
 use crate::finding::sample::Seen;
 use crate::finding::statistics::{Ending, Tally};
 use crate::runner::executors::runner;
-use crate::shrink::exact_schedule;
 
 /// A failure that shows in a fifth of its variations needs few of them, so reruns would only delay the verdict.
 const COMMON_RATE_MIN: f64 = 0.2;
@@ -60,15 +58,6 @@ pub(super) enum Compared {
     Inconclusive(String),
     /// The run cannot be repeated with both builds, or the user has interrupted that.
     Skipped,
-}
-
-/// The failing run, and what its reruns have to keep.
-struct Original {
-    /// With the schedule that repeats it exactly.
-    case: Case,
-    results: Results,
-    /// When the failure showed. `None` if that is not known.
-    shown: Option<Duration>,
 }
 
 impl Retest<'_> {
@@ -152,28 +141,11 @@ impl Retest<'_> {
         let Some(symptom) = &plan.symptom else { return Ok(None) };
         let Some(results) = files::optional(Results::read(&recorded.results()))? else { return Ok(None) };
         let Ok(failure) = failure_with(symptom, &results) else { return Ok(None) };
-        let schedule = exact_schedule(&case, recorded)?;
-        // The load of a rerun is cut, so it need not cover anything.
-        let case =
-            experiments.stopping_at_symptom(&Case { test: Test { shrunk: true, ..case.test }, schedule });
-        Ok(Some(Original { case, shown: failure.shown_in(&results), results }))
+        Original::of(&case, &results, Some(recorded), &failure, experiments)
     }
 }
 
 impl Original {
-    fn load_end(&self) -> Duration {
-        let time_limit = self.case.test.time_limit;
-        self.shown.map_or(time_limit, |shown| time_limit.min(shown + AFTER_SHOWN))
-    }
-
-    /// So many reruns of `case`, which is this run with either build.
-    fn reruns(&self, case: &Case, branch_at: Duration, count: u64) -> impl Iterator<Item = Case> {
-        (1..=count).map(move |seed| {
-            let branch = Branch::with_new_timing(branch_at, seed, self.load_end());
-            Case { test: case.test.clone(), schedule: case.schedule.clone().with_branch(branch) }
-        })
-    }
-
     /// Ends as soon as too many have passed.
     fn rerun_old_build(
         &self,
@@ -181,7 +153,7 @@ impl Original {
         experiments: &mut Experiments<'_>,
         watch: &mut Watch<'_>,
     ) -> io::Result<Rate> {
-        let mut cases = self.reruns(&self.case, branch_at, OLD_RERUNS);
+        let mut cases = (1..=OLD_RERUNS).map(|seed| self.rerun(&self.case, branch_at, seed));
         let mut seen = Seen::default();
         let mut rate = Rate::default();
         while rate.attempts - rate.failed <= OLD_RERUNS - OLD_FAILURES_MIN {
@@ -206,8 +178,8 @@ impl Original {
         experiments: &mut Experiments<'_>,
         watch: &mut Watch<'_>,
     ) -> io::Result<(Tally, Seen)> {
-        let needed = families_between(&self.results, branch_at, self.shown.unwrap_or(Duration::MAX));
-        let mut cases = self.reruns(new, branch_at, NEW_RERUNS_MAX);
+        let needed = families_between(&self.results, branch_at, self.shown);
+        let mut cases = (1..=NEW_RERUNS_MAX).map(|seed| self.rerun(new, branch_at, seed));
         let mut seen = Seen::default();
         let mut tally = Tally::default();
         while tally.rate.attempts < NEW_RERUNS && seen.failing.is_none() && seen.others.is_empty() {
@@ -227,7 +199,7 @@ pub(super) fn is_common(rate: Rate) -> bool {
     COMMON_RATE_MIN <= rate.share()
 }
 
-fn with_build_of(case: &Case, other: &Test) -> Case {
+pub(super) fn with_build_of(case: &Case, other: &Test) -> Case {
     let mut case = case.clone();
     take_build(&mut case.test, other.system.clone());
     case.test.flaw.clone_from(&other.flaw);

@@ -1,21 +1,20 @@
 //! Measures a finding on the build with its bug, if the search had too little time for that.
 //!
 //! A finding that fails often enough only gets further attempts, which are added to its rate. If its case is not
-//! shrunk, shrinking would cost more attempts than it saves. Any other finding is diagnosed again: first briefly,
-//! and at length if its variations still rarely fail.
+//! shrunk, shrinking would cost more attempts than it saves. Any other finding is diagnosed.
 
+use std::cell::RefCell;
 use std::io;
-use std::time::Duration;
 
 use engine::{Case, Test};
-use record::aggregate::identity::Identity;
-use record::finding::Finding;
+use record::finding::{Finding, Rate};
 use record::store::RunDirectory;
 
 use super::progress::{Stage, Watch};
 use super::{EARLY_ATTEMPTS, Retest, first_symptom};
-use crate::finding::diagnosis::{Request, diagnose};
-use crate::finding::experiments::{Experiments, Resources};
+use crate::finding::diagnosis::{Effort, News, Request, Step, diagnose};
+use crate::finding::experiments::Experiments;
+use crate::finding::file::template_of_finding;
 use crate::finding::sample::{Sample, first_failing};
 use crate::finding::statistics::{RELIABLE_FAILURES, extend_rate, find_failure};
 use crate::finding::subject::{Origin, Subject};
@@ -24,9 +23,7 @@ use crate::shrink::exact_schedule;
 /// The share of the remaining time that the measurement may take.
 const TIME_SHARE: f64 = 0.5;
 
-const BRIEF_DIAGNOSIS_TIME: Duration = Duration::from_secs(45);
-
-/// A long diagnosis leaves this share of the time for further attempts.
+/// A diagnosis leaves this share of the time for further attempts.
 const ATTEMPTS_SHARE: f64 = 0.2;
 
 /// Below this rate, a diagnosis is likely to find a case that needs fewer attempts.
@@ -75,13 +72,13 @@ impl Retest<'_> {
         let case = Case::load(recorded, self.registry)?;
         let mut known = self.subject.finding().cloned();
         if let Some(finding) = known.as_mut().filter(|finding| finding.rate.attempts < EARLY_ATTEMPTS) {
-            watch.report(Stage::OldBuild(finding.rate));
+            watch.report_old_build(finding.rate);
             let mut sample = Sample::after(finding.rate, &template_in(finding, &case.test)?, experiments);
             finding.rate = finding.rate + find_failure(&mut sample, EARLY_ATTEMPTS)?.rate;
         }
         let finding = match known.filter(fails_often) {
             Some(finding) => Some(finding),
-            None => self.diagnose_again(&case, recorded, experiments, watch)?,
+            None => self.diagnose(&case, recorded, experiments, watch)?,
         };
         let Some(mut finding) = finding else { return Ok(None) };
         if experiments.symptom.is_some() {
@@ -91,20 +88,19 @@ impl Retest<'_> {
         if finding.rate.failed < RELIABLE_FAILURES {
             let template = template_in(&finding, &case.test)?;
             let mut sample = Sample::after(finding.rate, &template, experiments);
-            finding.rate =
-                extend_rate(finding.rate, &mut sample, &mut |rate| watch.report(Stage::OldBuild(rate)))?;
+            finding.rate = extend_rate(finding.rate, &mut sample, &mut |rate| watch.report_old_build(rate))?;
         }
         Ok(Some(finding))
     }
 
-    fn diagnose_again(
+    fn diagnose(
         self,
         case: &Case,
         recorded: &RunDirectory,
         experiments: &mut Experiments<'_>,
         watch: &mut Watch<'_>,
     ) -> io::Result<Option<Finding>> {
-        watch.report(Stage::Diagnosis);
+        watch.report_old_build(Rate::default());
         let mut failing =
             experiments.reproduce(Case { schedule: exact_schedule(case, recorded)?, ..case.clone() })?;
         if failing.is_none() {
@@ -115,32 +111,25 @@ impl Retest<'_> {
             return Ok(None);
         };
         let run = failing.directory.as_ref().unwrap_or(recorded);
-        let all = experiments.part_of_resources(1.0 - ATTEMPTS_SHARE);
-        let brief = Resources { time: all.time.min(BRIEF_DIAGNOSIS_TIME), ..all };
-        let finding = self.diagnose_run(run, &symptom, &brief)?;
-        let long = experiments.part_of_resources(1.0 - ATTEMPTS_SHARE);
-        if fails_often(&finding) || long.time <= BRIEF_DIAGNOSIS_TIME {
-            return Ok(Some(finding));
-        }
-        watch.report(Stage::Diagnosis);
-        self.diagnose_run(run, &symptom, &long).map(Some)
-    }
-
-    fn diagnose_run(
-        self,
-        run: &RunDirectory,
-        symptom: &Identity,
-        resources: &Resources,
-    ) -> io::Result<Finding> {
-        let request = Request { run, symptom, others: &[], workload: None, seeks_second_cause: false };
-        Ok(diagnose(request, resources, self.registry)?.diagnosis.finding)
+        let request =
+            Request { run, symptom: &symptom, others: &[], workload: None, seeks_second_cause: false };
+        let resources = experiments.part_of_resources(1.0 - ATTEMPTS_SHARE);
+        let watch = RefCell::new(watch);
+        let diagnosed =
+            diagnose(request, Effort::Measuring, &resources, self.registry, &|news| match news {
+                News::Began { step: Step::Rate(rate), .. } => watch.borrow_mut().report_old_build(rate),
+                News::Began { step, .. } => watch.borrow_mut().report(Stage::Diagnosis(step)),
+                News::Decided => {}
+            })?;
+        Ok(Some(diagnosed.diagnosis.finding))
     }
 }
 
 /// The template for the variations of `finding`, with the build and the flaw of `test`.
 pub(super) fn template_in(finding: &Finding, test: &Test) -> io::Result<Case> {
-    let case = Subject::in_test(finding, test)?.case;
-    Ok(Case { test: Test { flaw: test.flaw.clone(), shrunk: true, ..case.test }, ..case })
+    let mut template = template_of_finding(finding, &Subject::in_test(finding, test)?.case);
+    template.test.flaw.clone_from(&test.flaw);
+    Ok(template)
 }
 
 fn fails_often(finding: &Finding) -> bool {

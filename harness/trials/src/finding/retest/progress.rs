@@ -6,6 +6,12 @@ use std::time::Duration;
 use processes::host::machine_time;
 use record::finding::Rate;
 
+use crate::finding::Step;
+use crate::finding::statistics::attempts_until_verdict;
+
+/// The time until the verdict is estimated after 10 attempts.
+const ESTIMATE_ATTEMPTS_MIN: u64 = 10;
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Progress {
     pub stage: Stage,
@@ -27,10 +33,14 @@ pub enum Stage {
     },
     /// What the comparison has shown.
     Note(String),
-    /// The case is shrunk on the build with the bug.
-    Diagnosis,
+    /// The failure is diagnosed on the build with the bug.
+    Diagnosis(Step),
     /// The rate is measured on the build with the bug.
-    OldBuild(Rate),
+    OldBuild {
+        rate: Rate,
+        /// About how long the whole retest will still take. `None` after too few attempts.
+        rest: Option<Duration>,
+    },
     Attempts {
         rate: Rate,
         needed: u64,
@@ -44,13 +54,31 @@ pub enum Stage {
 
 /// Passes each stage on to the caller of a retest.
 pub(super) struct Watch<'a> {
-    pub(super) caller: &'a mut dyn FnMut(Progress),
+    caller: &'a mut dyn FnMut(Progress),
     /// The end of the budget, by the machine's clock.
-    pub(super) until: Duration,
+    until: Duration,
+    /// When the present measurement began, and how many attempts its rate had then.
+    measuring_since: Option<(Duration, u64)>,
 }
 
-impl Watch<'_> {
+impl<'a> Watch<'a> {
+    pub(super) fn new(caller: &'a mut dyn FnMut(Progress), until: Duration) -> Self {
+        Self { caller, until, measuring_since: None }
+    }
+
+    pub(super) fn report_old_build(&mut self, rate: Rate) {
+        let now = machine_time();
+        let goes_on = |(_, attempts): &(Duration, u64)| *attempts < rate.attempts;
+        let (began, before) = self.measuring_since.filter(goes_on).unwrap_or((now, rate.attempts));
+        let made = rate.attempts - before;
+        let rest = (ESTIMATE_ATTEMPTS_MIN <= made)
+            .then(|| (now - began).mul_f64(attempts_until_verdict(rate) as f64 / made as f64));
+        self.report(Stage::OldBuild { rate, rest });
+        self.measuring_since = Some((began, before));
+    }
+
     pub(super) fn report(&mut self, stage: Stage) {
+        self.measuring_since = None;
         (self.caller)(Progress { stage, time_left: self.until.saturating_sub(machine_time()) });
     }
 }
@@ -68,9 +96,20 @@ impl fmt::Display for Progress {
                 write!(f, "reruns your build: {passed} of {needed} passed")?
             }
             Stage::Note(ref note) => return write!(f, "note: {note}"),
-            Stage::Diagnosis => write!(f, "shrinks the case on the build with the bug")?,
-            Stage::OldBuild(Rate { attempts: 0, .. }) => write!(f, "measures the build with the bug")?,
-            Stage::OldBuild(rate) => write!(f, "measures the build with the bug: {rate} failed")?,
+            Stage::Diagnosis(step) => write!(f, "on the build with the bug: {step}")?,
+            Stage::OldBuild { rate: Rate { attempts: 0, .. }, .. } => {
+                write!(f, "measures the build with the bug")?
+            }
+            Stage::OldBuild { rate, rest } => {
+                write!(f, "measures the build with the bug: {rate} failed")?;
+                if let Some(rest) = rest {
+                    let bound = if rate.failed == 0 { "at least" } else { "about" };
+                    write!(f, "; the verdict takes {bound} {} s more", rest.as_secs())?;
+                    if self.time_left < rest {
+                        write!(f, ", which needs a larger --budget")?;
+                    }
+                }
+            }
             Stage::Attempts { rate: Rate { attempts: 0, .. }, needed, .. } => {
                 write!(f, "0 of {needed} attempts")?
             }
@@ -101,5 +140,14 @@ mod tests {
         assert_eq!(progress.to_string(), "10 of 40 attempts, about 15 s more (590 s of the budget left)");
         let short = Progress { time_left: Duration::from_secs(9), ..progress }.to_string();
         assert!(short.contains("about 15 s more, which needs a larger --budget (9 s"), "{short}");
+    }
+
+    #[test]
+    fn a_rare_failure_is_known_to_need_more_time_while_it_is_measured() {
+        let rate = Rate { failed: 1, attempts: 50 };
+        assert_eq!(attempts_until_verdict(rate), 450 + 950);
+        let stage = Stage::OldBuild { rate, rest: Some(Duration::from_secs(700)) };
+        let line = Progress { stage, time_left: Duration::from_secs(590) }.to_string();
+        assert!(line.contains("the verdict takes about 700 s more, which needs a larger --budget"), "{line}");
     }
 }

@@ -46,7 +46,10 @@ impl Bug {
         let rng = &mut ChaCha8Rng::seed_from_u64(1);
         let mut count = 0;
         for _ in 0..trials {
-            let rate = measure_rate(&mut Coin { rng, share: self.share, attempts_left: self.measured_max });
+            let rate = measure_rate(
+                &mut Coin { rng, share: self.share, attempts_left: self.measured_max },
+                &mut |_| {},
+            );
             let changed = &mut Coin { rng, share: self.share * self.factor, attempts_left: u64::MAX };
             count += u32::from(rate.as_ref().unwrap().failed > 0 && decision(rate.unwrap(), changed));
         }

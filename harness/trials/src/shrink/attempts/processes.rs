@@ -4,6 +4,7 @@ use std::io;
 
 use engine::shrink::{Reproducer, Shrunk};
 use engine::{Case, StoredRun};
+use processes::host::machine_time;
 use record::aggregate::failure::Failure;
 use record::aggregate::symptoms::Symptoms;
 use record::results::Results;
@@ -11,6 +12,7 @@ use record::store::Store;
 use record::store::tidy::remove_run;
 
 use super::{Attempts, Repeated};
+use crate::shrink::Patience;
 use crate::{RunOptions, executor};
 
 impl Attempts {
@@ -83,7 +85,11 @@ impl Attempts {
         let has_symptom = |original: &Symptoms| failure.recurs_in(original, &results);
         if !self.accepts(case, failure, &results) || !self.jobs.symptoms.as_ref().is_none_or(has_symptom) {
             remove_run(&directory);
+            self.patience.iter_mut().for_each(Patience::note_pass);
             return None;
+        }
+        if let Some(patience) = &mut self.patience {
+            patience.note_smaller(case, machine_time());
         }
         if let Some(larger) = self.failed.replace(directory) {
             remove_run(&larger);

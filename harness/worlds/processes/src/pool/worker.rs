@@ -87,6 +87,11 @@ impl Worker {
         self.answers.get_ref()
     }
 
+    /// Whether a further line was read together with the last one.
+    pub(super) fn has_buffered_answer(&self) -> bool {
+        !self.answers.buffer().is_empty()
+    }
+
     pub(super) fn answer<A: DeserializeOwned>(&mut self) -> io::Result<A> {
         let mut line = String::new();
         match self.answers.read_line(&mut line) {
