@@ -29,7 +29,7 @@ pub(super) struct SeedArgs {
     /// The first random seed [default: random, and written to the plan]
     #[arg(long, help_heading = "Runs")]
     pub(super) seed: Option<u64>,
-    /// End at the first new failure, once it has been shrunk
+    /// End at the first new failure; a search prints it, and shrinks it until no smaller case is left or the budget ends
     #[arg(long, help_heading = "Runs")]
     pub(super) fail_fast: bool,
     /// Families of faults to leave out, separated by commas, such as power,disk

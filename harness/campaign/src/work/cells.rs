@@ -145,7 +145,7 @@ impl<'a, 'b> Cells<'a, 'b> {
         let share = self.work.failures.diagnoses().time_for_next(&Pace {
             workers: self.runs_max,
             untried_nemeses: if waits { untried } else { 0 },
-            trial_cost: self.work.trial_cost(),
+            trial_time: self.trial_time(),
             spent: self.work.spent(),
             budget: goals.budget?,
         });
@@ -157,6 +157,15 @@ impl<'a, 'b> Cells<'a, 'b> {
             effort: Effort::Brief,
         });
         self.work.failures.next(self.work.plan, &self.work.shard, allowance)
+    }
+
+    /// How long a run or a branch takes on average. Real runs mostly wait.
+    fn trial_time(&self) -> Duration {
+        let Counts { runs, length_s, .. } = self.work.shard.sum();
+        match self.world {
+            WorldKind::Sim => self.work.trial_cost(),
+            WorldKind::Real => Duration::from_secs_f64(length_s / runs.max(1) as f64),
+        }
     }
 
     fn next_run(&mut self) -> Option<(Run, Job)> {

@@ -20,8 +20,8 @@ const TRIALS_MIN: u32 = 20;
 pub(super) struct Pace {
     pub(super) workers: usize,
     pub(super) untried_nemeses: usize,
-    /// The mean CPU time of a run or a branch.
-    pub(super) trial_cost: Duration,
+    /// How long a run or a branch takes on average.
+    pub(super) trial_time: Duration,
     pub(super) spent: Duration,
     pub(super) budget: Duration,
 }
@@ -43,13 +43,13 @@ impl Diagnoses {
 
     /// How long a diagnosis may take that begins now, on one worker. `None` if it has to wait.
     pub(super) fn time_for_next(self, pace: &Pace) -> Option<Duration> {
-        let &Pace { workers, untried_nemeses, trial_cost, spent, budget } = pace;
+        let &Pace { workers, untried_nemeses, trial_time, spent, budget } = pace;
         let is_early = 2 * spent < budget;
         let share = if is_early { EARLY_SHARE } else { SHARE };
         let earned = spent.mul_f64(share * workers as f64).checked_sub(self.cost);
         let has_turn =
             earned.is_some() && !(is_early && 0 < untried_nemeses) && self.in_progress < workers.div_ceil(2);
-        let wanted = earned.unwrap_or_default().max(TIME_MIN).max(TRIALS_MIN * trial_cost);
+        let wanted = earned.unwrap_or_default().max(TIME_MIN).max(TRIALS_MIN * trial_time);
         (self.begun == 0 || has_turn).then(|| wanted.min(self.share_left(budget, workers)))
     }
 }
@@ -64,7 +64,7 @@ mod tests {
         Pace {
             workers,
             untried_nemeses,
-            trial_cost: Duration::from_secs(1),
+            trial_time: Duration::from_secs(1),
             spent: Duration::from_secs(spent_s),
             budget: BUDGET,
         }

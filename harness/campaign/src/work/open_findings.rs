@@ -63,6 +63,7 @@ impl<'b> Scheduler<'b> for OpenFindings<'_, 'b> {
                         measured: None,
                         other_failure: None,
                         fork: None,
+                        has_renamed_file: false,
                     },
                     None,
                 )

@@ -196,6 +196,9 @@ impl Catalog {
         if retested.verdict == RetestVerdict::StillFails
             && let Some(run) = &retested.run
         {
+            // Only a run with the old name of the file lets the next retest follow it again.
+            let earlier = self.entry_for(finding).and_then(|entry| entry.run.as_ref());
+            let run = earlier.filter(|_| retested.has_renamed_file).unwrap_or(run);
             let diagnosis = Diagnosis::of_run(finding, run).unwrap_or_else(|_| Diagnosis {
                 finding: finding.clone(),
                 evidence: Evidence::default(),

@@ -47,6 +47,9 @@ pub struct Retested {
     /// If the two builds were compared from the moment at which they first differ.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fork: Option<AtFork>,
+    /// Whether a fault had to follow a file that the build under test has renamed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_renamed_file: bool,
 }
 
 /// How often reruns of the failing run have failed, if their timing changes just before the two builds first differ.
@@ -172,6 +175,7 @@ mod tests {
             measured: None,
             other_failure: None,
             fork: None,
+            has_renamed_file: false,
         };
         assert_eq!(
             retested.to_string(),

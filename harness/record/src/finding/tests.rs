@@ -195,6 +195,7 @@ fn fresh_stores_name_other_actions_differently_and_a_fix_closes_no_namesake() {
         measured: None,
         other_failure: None,
         fork: None,
+        has_renamed_file: false,
     };
     catalog.note_retest(&Finding { name: vacuum.name.clone(), ..compact }, &fixed, &night(2));
     assert!(catalog.get(&vacuum.name).unwrap().is_open());

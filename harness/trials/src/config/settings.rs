@@ -72,7 +72,8 @@ pub struct Settings {
     /// What a power loss can lose: what ext4, xfs or btrfs can, what any of them can (linux), or all that posix allows [default: linux]
     #[arg(long, value_name = "NAME", value_parser = FileSystem::parse, help_heading = "Faults")]
     pub file_system: Option<FileSystem>,
-    /// Where simulated processes branch: never, always, bare-quorum or any-moment [default: odd seeds branch]
+    /// Where simulated processes branch: never, bare-quorum (while a quorum depends on a node that catches up), any-moment, or always
+    /// (both in turn) [default: odd seeds branch]
     #[arg(long, value_name = "WHERE", value_parser = Branching::parse, help_heading = "Faults")]
     pub branching: Option<Branching>,
     /// All clients begin their operations at the same moments, at the same mean rate
@@ -82,23 +83,24 @@ pub struct Settings {
     #[arg(short, long, help_heading = "System")]
     #[serde(deserialize_with = "value::parsed")]
     pub nodes: Option<Count<NODES_MAX>>,
-    /// Number of clients at a time, or a multiple of the replicas such as 2n [default: 2n]
+    /// Number of clients at a time, or a multiple of the replicas such as 2n [default: 2n; 8n for transactions]
     #[arg(short, long, help_heading = "Workload")]
     #[serde(deserialize_with = "value::parsed")]
     pub concurrency: Option<Concurrency>,
-    /// Operations per second, of all clients together [default: 500]
+    /// Operations per second, of all clients together [default: 500; 1000 for transactions; at most 50 for simulated processes]
     #[arg(short, long, help_heading = "Workload")]
     #[serde(deserialize_with = "value::parsed")]
     pub rate: Option<Rate>,
-    /// Whether the rate changes during the run, with pauses and bursts [default: steady; in a simulation each seed draws it]
+    /// Whether the rate changes during the run, with pauses and bursts [default: steady; each seed draws it for a simulated built-in
+    /// system with --nemesis all]
     #[arg(long, value_enum, help_heading = "Workload")]
     pub load: Option<Load>,
     /// How long clients send operations [default: 30s]
     #[arg(long, value_parser = duration::parse, help_heading = "Workload")]
     #[serde(serialize_with = "value::write_duration", deserialize_with = "value::duration")]
     pub time_limit: Option<Duration>,
-    /// Mean time between the beginnings of two faults of one family [default: as soon as the system has recovered; 5s in a
-    /// simulation]
+    /// Mean time between the beginnings of two faults of one family [default: as soon as the system has recovered; 5s for a
+    /// simulated built-in system]
     #[arg(long, value_parser = duration::parse, help_heading = "Faults")]
     #[serde(serialize_with = "value::write_duration", deserialize_with = "value::duration")]
     pub nemesis_interval: Option<Duration>,
@@ -147,7 +149,7 @@ pub struct Settings {
     /// Inject exactly the faults of this file, such as the schedule.toml of a run
     #[arg(long, help_heading = "Faults")]
     pub schedule: Option<PathBuf>,
-    /// How long the system may take to recover after all faults were healed [default: as the system claims, at least 10s]
+    /// How long the system may take to recover after all faults were healed [default: its recovers-within, at least 10s]
     #[arg(long, value_parser = duration::parse, help_heading = "What must hold")]
     #[serde(serialize_with = "value::write_duration", deserialize_with = "value::duration")]
     pub recovery: Option<Duration>,

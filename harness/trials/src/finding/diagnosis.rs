@@ -108,13 +108,15 @@ pub fn diagnose(
     let mut investigation = Investigation::of(&original, request.symptom, resources, watch)?;
     investigation.within(RANDOM_WORDS_SHARE, Investigation::find_random_words)?;
 
-    let window =
-        investigation.within(WINDOW_SHARE, |investigation| investigation.find_first_window(effort))?;
-    if let Some(window) = window.filter(|_| effort.is_reported()) {
+    let mut window = None;
+    if effort.is_reported() {
+        window = investigation.within(WINDOW_SHARE, Investigation::find_window)?;
+    }
+    if let Some(window) = window {
         investigation.keep_window(window, request.run)?;
         watch(News::Decided);
     }
-    let share = if window.is_some() && effort.is_reported() { 1.0 - LAST_WINDOW_SHARE } else { 1.0 };
+    let share = if window.is_some() { 1.0 - LAST_WINDOW_SHARE } else { 1.0 };
     let relative = investigation
         .within(share, |investigation| investigation.reduce(request, &original, window, effort, registry))?;
 
@@ -233,11 +235,6 @@ impl<'a> Investigation<'a> {
             self.find_needs_and_rate(original, request.others, effort)?;
         }
         Ok(None)
-    }
-
-    /// A retest needs the window only as a way to shrink a large case.
-    fn find_first_window(&mut self, effort: Effort) -> io::Result<Option<Window>> {
-        if effort.is_reported() || self.is_large() { self.find_window() } else { Ok(None) }
     }
 
     fn begin(&self, step: Step) {

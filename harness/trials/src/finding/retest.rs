@@ -210,17 +210,7 @@ impl Retest<'_> {
             observed.tally.add(observed.seen.add(first, None, experiments));
             return Ok(observed);
         }
-        if let Some(recorded) = self.recorded_build() {
-            plan.renamed = self.renamed_files(recorded, &plan.template, experiments)?;
-            let template = plan.renamed.apply_to(&plan.template);
-            if template != plan.template {
-                watch.report(Stage::Note(
-                    "your build has renamed the file at which a fault strikes, and the fault follows it"
-                        .to_owned(),
-                ));
-                plan.template = template;
-            }
-        }
+        self.follow_renamed_files(plan, experiments, watch)?;
         let mut early = Observed::default();
         // The uncertainty of a rate with few failures costs more attempts than another measurement.
         let is_uncertain = plan.before().failed < RELIABLE_FAILURES;
@@ -417,6 +407,7 @@ impl Plan {
                 .map(Box::new),
             other_failure: None,
             fork: self.fork.clone(),
+            has_renamed_file: !self.renamed.is_empty(),
         };
         if let Probed::OtherFailure(sentence) = probes {
             retested.reason = Some(sentence.clone());

@@ -8,6 +8,7 @@ mod recording;
 use std::collections::BTreeSet;
 use std::io::{self, Read, Write};
 use std::net::Ipv4Addr;
+use std::ops::Range;
 use std::os::fd::AsFd;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -230,7 +231,7 @@ impl Simulation {
     }
 
     /// The data that is `sent` in one direction of a link within that period of the simulation arrives only after its end.
-    pub fn delay(&mut self, from: HostId, to: HostId, sent: std::ops::Range<Duration>) {
+    pub fn delay(&mut self, from: HostId, to: HostId, sent: Range<Duration>) {
         self.network.delay(from, to, Time(0) + sent.start..Time(0) + sent.end);
     }
 

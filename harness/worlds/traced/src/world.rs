@@ -21,6 +21,7 @@ mod protocol;
 
 use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -33,6 +34,7 @@ use contract::system::EVENT_LOG;
 use contract::test_commands::CommandChannel;
 use contract::{BrokenProgram, ClusterConfig, NotSimulated, Pause, ProcessSystem, ReplicaStates, World};
 use histories::{Completion, Invocation, Key, Process};
+use nemesis_policy::Link;
 use nemesis_policy::machine::Machine;
 use nemesis_policy::schedule::Branch;
 use nemesis_policy::{Cluster, Verification};
@@ -397,7 +399,7 @@ impl World for TracedWorld {
         self.cluster.simulation.reseed(seed);
     }
 
-    fn delay_link(&mut self, link: nemesis_policy::Link, sent: std::ops::Range<Duration>) {
+    fn delay_link(&mut self, link: Link, sent: Range<Duration>) {
         let [from, to] = [link.from, link.to].map(|node| self.cluster.hosts.id(node));
         self.cluster.simulation.delay(from, to, self.start + sent.start..self.start + sent.end);
     }

@@ -36,6 +36,7 @@ impl fmt::Display for Step {
             Self::FaultsOfWindow => f.write_str("trying only the last faults"),
             Self::Shrinking { faults } => write!(f, "shrinking, {} left", counted(*faults as u64, "fault")),
             Self::MilderFaults => f.write_str("trying milder faults"),
+            Self::Rate(Rate { attempts: 0, .. }) => f.write_str("measuring how often it fails"),
             Self::Rate(rate) => write!(f, "measuring how often it fails, in {rate} so far"),
             Self::Report => f.write_str("writing the report"),
         }

@@ -8,8 +8,9 @@ use engine::shrink::with_each_fault;
 use nemesis_policy::Episode;
 use record::store::RunDirectory;
 
-use super::Retest;
 use super::at_fork::with_build_of;
+use super::progress::{Stage, Watch};
+use super::{Plan, Retest};
 use crate::RunOptions;
 use crate::finding::experiments::Experiments;
 use crate::runner::executors::runner;
@@ -19,8 +20,26 @@ use crate::runner::executors::runner;
 pub(super) struct RenamedFiles(BTreeMap<String, String>);
 
 impl Retest<'_> {
+    pub(super) fn follow_renamed_files(
+        self,
+        plan: &mut Plan,
+        experiments: &mut Experiments<'_>,
+        watch: &mut Watch<'_>,
+    ) -> io::Result<()> {
+        let Some(recorded) = self.recorded_build() else { return Ok(()) };
+        let renamed = self.renamed_files(recorded, &plan.template, experiments)?;
+        let template = renamed.apply_to(&plan.template);
+        if template != plan.template {
+            let note = "your build has renamed the file at which a fault strikes, and the fault follows it";
+            watch.report(Stage::Note(note.to_owned()));
+            plan.template = template;
+            plan.renamed = renamed;
+        }
+        Ok(())
+    }
+
     /// Runs the `recorded` case with both builds, if a fault of the `template` waits for a file.
-    pub(super) fn renamed_files(
+    fn renamed_files(
         self,
         recorded: &RunDirectory,
         template: &Case,
@@ -42,6 +61,10 @@ impl Retest<'_> {
 }
 
 impl RenamedFiles {
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// `case`, whose faults wait for the files under their new names.
     pub(super) fn apply_to(&self, case: &Case) -> Case {
         let renamed = with_each_fault(case, |mut episode| {
