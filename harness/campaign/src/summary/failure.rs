@@ -251,6 +251,14 @@ impl Failure {
         self.run().map(|run| Clues::of(&RunDirectory::open(run))).unwrap_or_default()
     }
 
+    /// When the failure of the run to look at was decided.
+    fn decided(&self) -> Option<String> {
+        match &self.shrunk {
+            Some(shrunk) => shrunk.decided.clone(),
+            None => Causality::read(&RunDirectory::open(self.run()?)).ok()?.decided(),
+        }
+    }
+
     /// The diagnosis of the run to look at.
     fn diagnosis(&self) -> Option<&Diagnosis> {
         self.diagnoses.iter().find(|diagnosis| Some(diagnosis.run.as_path()) == self.run())
@@ -458,8 +466,7 @@ impl Failure {
         if let Some(shrunk) = &self.shrunk {
             facts.push(("smallest", shrunk.size.clone()));
         }
-        let causality = self.run().and_then(|run| Causality::read(&RunDirectory::open(run)).ok());
-        facts.extend(causality.and_then(|causality| causality.decided()).map(|decided| ("decided", decided)));
+        facts.extend(self.decided().map(|decided| ("decided", decided)));
         let clues = self.clues();
         facts.extend(clues.path.as_ref().map(|path| ("value", summary_of(path))));
         let suspects = clues.suspects();
