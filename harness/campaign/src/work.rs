@@ -107,6 +107,10 @@ pub fn execute(
         provisional: Some(Provisional::new(registry)),
         ..Work::new(plan, number, shard, reporter)
     };
+    if work.shard.runs() == 0 {
+        // The user sees a line of progress before the first cluster starts.
+        work.tick()?;
+    }
     work.shard.finished = work.all_phases(directory, workers, &interrupted)?;
     work.write()?;
     Store::at(directory.runs(number)).repair_latest()?;
