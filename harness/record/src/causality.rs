@@ -142,9 +142,10 @@ impl Window {
 }
 
 impl Causality {
-    /// When the failure was decided, as exactly as that is known.
-    pub fn decided(&self) -> Option<String> {
-        self.jump.map(|jump| jump.when()).or_else(|| Some(self.window?.when()))
+    /// When the failure of `run` was decided, as exactly as that is known.
+    pub fn decided_in(run: &RunDirectory) -> Option<String> {
+        let Self { jump, window, .. } = Self::read(run).ok()?;
+        jump.map(|jump| jump.when()).or_else(|| window.map(Window::when))
     }
 
     pub fn read(run: &RunDirectory) -> io::Result<Self> {

@@ -138,6 +138,10 @@ fn cut_load() {
     workdir.write("faults.toml", format!("fault = [{{ {KILL} }}]"));
     workdir.run("-s kv.toml --world sim -c 1 -r 2 --time-limit 20s --schedule faults.toml --seed 1").exits(1);
     workdir.call("keep --budget 1us --output regressions/bug.toml").exits(2);
+    let kept = workdir.read("regressions/bug.toml");
+    workdir
+        .write("zero.toml", kept.replace("variations-time-limit-ms = 1000", "variations-time-limit-ms = 0"));
+    workdir.call("retest zero.toml").exits(254).says(&["`variations-time-limit-ms` must be above 0"]);
     // Only a variation that repeats the kill can fail now.
     describe(&workdir, "kv.toml", "echo >>starts; [ $(wc -l <starts) -gt 3 ] && echo ALARM corrupt", "");
     workdir.call("retest regressions/bug.toml").exits(1).says(&["NOT FIXED"]);

@@ -3,7 +3,9 @@
 //! Many bugs need a crash at one exact moment, such as right after a client got its answer. In a schedule file a trigger is written as
 //! `new-primary`, `3 acknowledgement` (the third one), `before-send Forward` or `new-primary at n2`.
 
+use std::ffi::OsStr;
 use std::fmt;
+use std::path::Path;
 use std::str::FromStr;
 
 use replication::NodeId;
@@ -363,7 +365,7 @@ fn matches(pattern: &str, name: &str) -> bool {
 }
 
 fn file_name(path: &str) -> &str {
-    path.rsplit('/').next().unwrap_or(path)
+    Path::new(path).file_name().and_then(OsStr::to_str).unwrap_or(path)
 }
 
 /// The word for a node that the fault has hit.

@@ -255,7 +255,7 @@ impl Failure {
     fn decided(&self) -> Option<String> {
         match &self.shrunk {
             Some(shrunk) => shrunk.decided.clone(),
-            None => Causality::read(&RunDirectory::open(self.run()?)).ok()?.decided(),
+            None => Causality::decided_in(&RunDirectory::open(self.run()?)),
         }
     }
 

@@ -1,5 +1,7 @@
 //! The first run of each bucket is repeated with the nodes' event logs, kept, and diagnosed.
 
+mod last;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::PathBuf;
@@ -13,13 +15,13 @@ use record::results::{Cause, Results};
 use record::store::RunDirectory;
 use trials::finding::{self, Effort, News};
 
+pub(super) use self::last::LastFailures;
 use super::Work;
 use super::diagnosis_time::Diagnoses;
 use crate::directory::is_copy_of_workload;
 use crate::event::{DiagnosisProgress, Event};
 use crate::job::{Answer, DiagnoseOptions, Diagnosed, Job};
 use crate::plan::{Cell, Plan};
-use crate::pool::Scheduler;
 use crate::{buckets, findings};
 
 /// How long a simulated case may be diagnosed, unless the campaign says otherwise. It is shorter if the budget ends before.
@@ -30,9 +32,6 @@ const TIME_REAL: Duration = Duration::from_mins(10);
 
 /// The same in a search that goes on after its failures.
 const TIME_IN_SEARCH: Duration = Duration::from_mins(2);
-
-/// A search that has ended at its failure diagnoses for this share of the remaining budget. The rest is for the report.
-const FAIL_FAST_SHARE: f64 = 0.9;
 
 /// After so many diagnoses of a symptom, another one is unlikely to find a further bug.
 const DIAGNOSES_PER_SYMPTOM: usize = 4;
@@ -84,14 +83,6 @@ pub(super) struct Allowance {
     pub(super) time: Duration,
     pub(super) cpus: usize,
     pub(super) effort: Effort,
-}
-
-/// The last part of the work: the failures that are left.
-pub(super) struct LastFailures<'a, 'b> {
-    /// The share of the remaining budget that each failure has.
-    share: Duration,
-    workers: usize,
-    work: &'a mut Work<'b>,
 }
 
 impl Step {
@@ -325,60 +316,6 @@ impl Work<'_> {
     fn groups_of(&mut self, run: FailingRun) -> impl Iterator<Item = &mut Group> {
         let all = self.shard.buckets.iter_mut().map(|bucket| &mut bucket.group);
         all.filter(move |group| group.first() == run)
-    }
-}
-
-impl<'a, 'b> LastFailures<'a, 'b> {
-    pub(super) fn new(workers: usize, work: &'a mut Work<'b>) -> Self {
-        let rounds = work.new_failures().div_ceil(workers).max(1) as u32;
-        work.failures.abandon();
-        if work.plan.goals.completes_diagnoses {
-            for bucket in &mut work.shard.buckets {
-                bucket.diagnosis.take_if(|diagnosis| !diagnosis.finding.is_complete());
-                work.failures.tried.remove(&Step::Diagnose { bucket: bucket.id });
-            }
-        }
-        Self { share: work.time_left() / rounds, workers, work }
-    }
-
-    fn allowance(&self, cpus: usize) -> Allowance {
-        let Work { plan, shard, failures, .. } = &*self.work;
-        let complete =
-            Allowance { novelty: Novelty::Details, time: Duration::MAX, cpus, effort: Effort::Complete };
-        if plan.goals.completes_diagnoses {
-            return complete;
-        }
-        let Some(budget) = plan.goals.budget.filter(|_| plan.goals.has_search()) else {
-            return Allowance { time: self.share.min(self.work.time_left()), ..complete };
-        };
-        if shard.is_cut_short {
-            let time = self.work.time_left().mul_f64(FAIL_FAST_SHARE);
-            return Allowance { novelty: Novelty::Symptom, time, cpus, effort: Effort::Shrinking };
-        }
-        let time = self.work.time_to_diagnose().unwrap_or_default();
-        let share_left = failures.diagnoses().share_left(budget, self.workers) / cpus as u32;
-        Allowance { novelty: Novelty::Symptom, time: time.min(share_left), cpus, effort: Effort::Brief }
-    }
-}
-
-impl<'b> Scheduler<'b> for LastFailures<'_, 'b> {
-    type Purpose = Task;
-
-    /// A diagnosis without any time still gives the failure a name.
-    fn next(&mut self) -> Option<(Task, Job)> {
-        let cpus = if self.work.failures.in_progress.is_empty() { self.workers } else { 1 };
-        let allowance = self.allowance(cpus);
-        let without_time = Allowance { novelty: Novelty::Unlikely, time: Duration::ZERO, ..allowance };
-        let Work { failures, plan, shard, .. } = &mut *self.work;
-        failures.next(plan, shard, Some(allowance)).or_else(|| failures.next(plan, shard, Some(without_time)))
-    }
-
-    fn done(&mut self, task: Task, answer: Answer) -> io::Result<()> {
-        self.work.finish_task(task, answer)
-    }
-
-    fn work(&mut self) -> &mut Work<'b> {
-        self.work
     }
 }
 

@@ -68,7 +68,7 @@ impl Worker<'_> {
                 ),
                 needs: Some(diagnosis.finding.needs_in_words()),
                 nemeses: (!nemeses.is_empty()).then_some(families),
-                decided: Causality::read(&smallest.folder).ok().and_then(|causality| causality.decided()),
+                decided: Causality::decided_in(&smallest.folder),
             });
         }
         let second_cause = second_cause.map(|run| self.outcome_of(run.folder.path())).transpose()?;

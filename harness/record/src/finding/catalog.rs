@@ -198,7 +198,7 @@ impl Catalog {
         {
             // Only a run with the old name of the file lets the next retest follow it again.
             let earlier = self.entry_for(finding).and_then(|entry| entry.run.as_ref());
-            let run = earlier.filter(|_| retested.has_renamed_file).unwrap_or(run);
+            let run = if retested.has_renamed_file { earlier.unwrap_or(run) } else { run };
             let diagnosis = Diagnosis::of_run(finding, run).unwrap_or_else(|_| Diagnosis {
                 finding: finding.clone(),
                 evidence: Evidence::default(),

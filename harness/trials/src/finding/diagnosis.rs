@@ -199,8 +199,7 @@ impl<'a> Investigation<'a> {
 
     /// Gives a `step` at most this `share` of the remaining time.
     fn within<T>(&mut self, share: f64, step: impl FnOnce(&mut Self) -> T) -> T {
-        let until = self.experiments.until;
-        self.experiments.until -= self.experiments.time_left().mul_f64(1.0 - share);
+        let until = self.experiments.limit_to(share);
         let result = step(self);
         self.experiments.until = until;
         result
@@ -225,7 +224,9 @@ impl<'a> Investigation<'a> {
         if relative.is_some() {
             return Ok(relative);
         }
-        if let Some(window) = window.filter(|_| self.is_best_run(request.run)) {
+        if let Some(window) = window
+            && self.is_best_run(request.run)
+        {
             self.within(WINDOW_FAULTS_SHARE, |this| this.try_faults_of_window(window))?;
         }
         self.shrink(effort, registry)?;

@@ -96,10 +96,16 @@ impl<'a> Experiments<'a> {
         if self.is_interrupted() { Duration::ZERO } else { self.until.saturating_sub(machine_time()) }
     }
 
-    /// Gives a `step` at most this `share` of the remaining time.
-    pub(super) fn within<T>(&mut self, share: f64, step: impl FnOnce(&mut Self) -> T) -> T {
+    /// Leaves only this `share` of the remaining time. Returns the former deadline.
+    pub(super) fn limit_to(&mut self, share: f64) -> Duration {
         let until = self.until;
         self.until -= self.time_left().mul_f64(1.0 - share);
+        until
+    }
+
+    /// Gives a `step` at most this `share` of the remaining time.
+    pub(super) fn within<T>(&mut self, share: f64, step: impl FnOnce(&mut Self) -> T) -> T {
+        let until = self.limit_to(share);
         let result = step(self);
         self.until = until;
         result

@@ -12,6 +12,7 @@ use nemesis_policy::Schedule;
 use nemesis_policy::toml_error::{self, TomlError};
 use record::finding::{FORMAT, Finding, checkout};
 use record::store::files;
+use record::text::quantity::DURATION_MAX;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
@@ -54,6 +55,10 @@ pub fn read(path: &Path) -> io::Result<Finding> {
     }
     if finding.rate.attempts < finding.rate.failed {
         return Err(refuse("`rate` has more failures than attempts".to_owned()));
+    }
+    let time_limit = finding.variations_time_limit_ms.map(Duration::from_millis);
+    if time_limit.is_some_and(|limit| limit.is_zero() || DURATION_MAX < limit) {
+        return Err(refuse("`variations-time-limit-ms` must be above 0, and at most 30 days".to_owned()));
     }
     Ok(finding)
 }

@@ -29,12 +29,14 @@ const CONFIRMATIONS: u64 = 2;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Effect {
     Removes,
-    /// The run has failed in any way, or has no verdict.
-    DoesNotRemove,
+    Keeps,
+    /// The run has another failure, or no verdict.
+    Unclear,
     OutOfTime,
 }
 
 /// The search on one link.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Searched {
     /// The messages that were sent at this time.
     Needs(i64),
@@ -104,6 +106,31 @@ fn candidates<'m>(
     links
 }
 
+/// The one of the `times` from which a `delay` removes the failure, while a delay from the next one keeps it.
+fn last_removing(times: &[i64], delay: &mut dyn FnMut(i64) -> io::Result<Effect>) -> io::Result<Searched> {
+    let Some(last) = times.last() else { return Ok(Searched::NeedsNone) };
+    let mut removing = None;
+    // The position after the last message stands for all that the link carried after the failure had shown.
+    let mut not_removing = times.len() + 1;
+    let mut has_kept_failure = false;
+    let mut position = 0;
+    while position < not_removing && removing != Some(position) {
+        match delay(times.get(position).copied().unwrap_or(last + 1))? {
+            Effect::Removes => removing = Some(position),
+            Effect::OutOfTime => return Ok(Searched::OutOfTime),
+            effect @ (Effect::Keeps | Effect::Unclear) => {
+                not_removing = position;
+                has_kept_failure = effect == Effect::Keeps;
+            }
+        }
+        position = removing.unwrap_or(0).midpoint(not_removing);
+    }
+    Ok(match removing {
+        Some(position) if has_kept_failure => Searched::Needs(times[position]),
+        Some(_) | None => Searched::NeedsNone,
+    })
+}
+
 fn since_load_began(ns: i64) -> Duration {
     Duration::from_nanos(ns.max(0).unsigned_abs())
 }
@@ -115,28 +142,16 @@ impl Delays<'_, '_> {
 
     /// The last of the `times` at which messages were sent on `link` from which a delay removes the failure.
     fn last_needed(&mut self, link: Link, times: &[i64]) -> io::Result<Searched> {
-        let Some(last) = times.last() else { return Ok(Searched::NeedsNone) };
-        // The position after the last message stands for all that the link carried after the failure had shown.
-        let sent = |position: usize| since_load_began(times.get(position).copied().unwrap_or(last + 1));
-        let mut removing = None;
-        let mut staying = times.len() + 1;
-        let mut position = 0;
-        while position < staying && removing != Some(position) {
-            match self.effect(self.delaying(link, sent(position), self.original.shown, 0))? {
-                Effect::Removes => removing = Some(position),
-                Effect::DoesNotRemove => staying = position,
-                Effect::OutOfTime => return Ok(Searched::OutOfTime),
-            }
-            position = removing.unwrap_or(0).midpoint(staying);
-        }
-        let Some(&sent_ns) = removing.and_then(|position| times.get(position)) else {
-            return Ok(Searched::NeedsNone);
-        };
+        let shown = self.original.shown;
+        let searched = last_removing(times, &mut |sent_ns| {
+            self.effect(self.delaying(link, since_load_began(sent_ns), shown, 0))
+        })?;
+        let Searched::Needs(sent_ns) = searched else { return Ok(searched) };
         let sent = since_load_began(sent_ns);
         for seed in 1..=CONFIRMATIONS {
             match self.effect(self.delaying(link, sent, sent.max(self.decided), seed))? {
                 Effect::Removes => {}
-                Effect::DoesNotRemove => return Ok(Searched::NeedsNone),
+                Effect::Keeps | Effect::Unclear => return Ok(Searched::NeedsNone),
                 Effect::OutOfTime => return Ok(Searched::OutOfTime),
             }
         }
@@ -154,9 +169,34 @@ impl Delays<'_, '_> {
         let Some(attempt) = self.experiments.run(case)? else { return Ok(Effect::OutOfTime) };
         Ok(match Seen::default().add(attempt, None, self.experiments) {
             Ending::Passed => Effect::Removes,
-            Ending::Failed | Ending::OtherFailure | Ending::Missed | Ending::Undecided => {
-                Effect::DoesNotRemove
-            }
+            Ending::Failed => Effect::Keeps,
+            Ending::OtherFailure | Ending::Missed | Ending::Undecided => Effect::Unclear,
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TIMES: [i64; 7] = [10, 20, 30, 40, 50, 60, 70];
+
+    /// The search if a delay from `needed_ns` or earlier removes the failure, and any later one has this `effect`.
+    fn search(needed_ns: i64, effect: Effect) -> Searched {
+        last_removing(&TIMES, &mut |sent_ns| Ok(if sent_ns <= needed_ns { Effect::Removes } else { effect }))
+            .expect("no experiment has an error")
+    }
+
+    #[test]
+    fn the_last_needed_message_is_found_at_every_position() {
+        assert_eq!(TIMES.map(|time| search(time, Effect::Keeps)), TIMES.map(Searched::Needs));
+    }
+
+    #[test]
+    fn no_message_is_named_unless_a_delay_of_only_the_later_ones_has_kept_the_failure() {
+        assert_eq!(search(40, Effect::Unclear), Searched::NeedsNone);
+        assert_eq!(search(i64::MAX, Effect::Keeps), Searched::NeedsNone);
+        assert_eq!(search(0, Effect::Keeps), Searched::NeedsNone);
+        assert_eq!(search(40, Effect::OutOfTime), Searched::OutOfTime);
     }
 }

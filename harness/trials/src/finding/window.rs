@@ -1,7 +1,8 @@
-//! Finds the [`Window`] in which chance has decided a failure, with about ten reruns.
+//! Finds the [`Window`] in which chance has decided a failure.
 //!
 //! Reruns from late in a failing run all fail, and those from early in it rarely do. Most failures are decided shortly before they show,
-//! so the search goes back from there in growing steps, and then halves the gap.
+//! so the search goes back from there in growing steps, and then halves the gap. In a run of 20 s, that takes up to 8 reruns if the failure
+//! was decided in the last second, and up to 25 otherwise.
 
 use std::io;
 use std::time::Duration;
@@ -104,14 +105,14 @@ mod tests {
             let point = Point { at: Moment::after_begin(nanos(at)), trials: failed.max(1), failed };
             Ok((points <= points_max).then_some(point))
         });
-        (window.unwrap(), reruns)
+        (window.expect("no rerun has an error"), reruns)
     }
 
     #[test]
     fn the_window_is_narrow_and_contains_the_decisive_moment() {
         for decided_ms in (1..19_700).step_by(97) {
             let (Some(window), reruns) = search_with(decided_ms, u32::MAX) else { panic!("{decided_ms}") };
-            let period = window.begin().0..window.end().unwrap().0;
+            let period = window.begin().0..window.end().expect("a later rerun has failed").0;
             assert!(period.contains(&(decided_ms as i64 * 1_000_000)), "{decided_ms}: {window:?}");
             assert!(period.end - period.start <= 420_000_000, "{window:?}");
             assert!(reruns <= if 19_000 < decided_ms { 8 } else { 25 }, "{decided_ms}: {reruns}");

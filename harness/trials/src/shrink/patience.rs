@@ -47,11 +47,13 @@ mod tests {
     use super::*;
 
     fn case_with(faults: usize) -> Case {
-        let system = crate::Registry::builtin().look_up(&"vr".into()).unwrap();
+        let system = crate::Registry::builtin().look_up(&"vr".into()).expect("it is built in");
         let test = Test::new(system, Workload::Append, WorldKind::Real);
         let pause =
             |second| format!("[[fault]]\nfrom = '{second}s'\nuntil = '{second}.5s'\nfault = 'pause'\n");
-        let schedule = test.parse_schedule("faults", &String::from_iter((0..faults).map(pause))).unwrap();
+        let schedule = test
+            .parse_schedule("faults", &String::from_iter((0..faults).map(pause)))
+            .expect("it is well-formed");
         Case { test, schedule }
     }
 

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 const PATIENCE_SHARE: f64 = 0.25;
 const PATIENCE_MIN: Duration = Duration::from_secs(10);
 
-/// The steps after shrinking, when the rest of a search's budget is at hand.
+/// With `--fail-fast`, the budget is for shrinking. The milder faults and the rate get at most a minute of it.
 const MEASURING_TIME_MAX: Duration = Duration::from_mins(1);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -58,7 +58,7 @@ impl Investigation<'_> {
     }
 
     pub(super) fn measure(&mut self) -> io::Result<()> {
-        let (watch, until) = (self.watch, self.until);
+        let Self { watch, until, .. } = *self;
         self.within(RATE_SHARE, |investigation| {
             let mut sample = Sample::of(&investigation.template, &mut investigation.experiments);
             investigation.rate =

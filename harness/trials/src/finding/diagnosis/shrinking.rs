@@ -66,7 +66,7 @@ impl Investigation<'_> {
             None => case.schedule.clone(),
         };
         let time = self.experiments.time_left().mul_f64(effort.shrink_share());
-        let timeout = effort.patience(time).filter(|_| case.test.execution().has_processes());
+        let timeout = if case.test.execution().has_processes() { effort.patience(time) } else { None };
         let mut attempts = Attempts {
             signature: Signature::of(&results).filter(|signature| *signature == symptom.signature),
             interrupted: Arc::clone(&resources.interrupted),

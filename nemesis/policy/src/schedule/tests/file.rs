@@ -425,7 +425,8 @@ fn branches_are_read_back_and_replace_the_later_ones() {
         let earlier = Branch::interrupting(at(5), Interruption::Stall);
         let retimed = both.clone().with_branch(Branch::with_new_timing(at(5), 7, at(9_000_000_000)));
         assert_eq!(retimed.branches()[1..], *both.branches());
-        let link = crate::Link { from: "n1".parse().unwrap(), to: "n2".parse().unwrap() };
+        let [from, to] = ["n1", "n2"].map(|name| name.parse().expect("it is the name of a node"));
+        let link = crate::Link { from, to };
         let delayed =
             retimed.clone().with_branch(Branch::delaying(link, at(1_000_000_001)..at(3_000_000_000)));
         assert_eq!(delayed.branches()[1..], *retimed.branches());
