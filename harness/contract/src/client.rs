@@ -263,6 +263,24 @@ pub const fn is_conditional(f: Function) -> bool {
     matches!(f, Function::Cas | Function::Acquire | Function::Release)
 }
 
+/// Which node a client talks to once a new process has taken over.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Successors {
+    TryNextNode,
+    /// As in Maelstrom.
+    KeepNode,
+}
+
+impl Successors {
+    /// The one of the `nodes` that `process` talks to.
+    pub fn node_of(self, nodes: &[NodeId], concurrency: u64, process: Process) -> NodeId {
+        match self {
+            Self::TryNextNode => node_of(nodes, concurrency, process),
+            Self::KeepNode => node_of(nodes, concurrency, Process(process.0 % concurrency)),
+        }
+    }
+}
+
 /// The node that `process` of an external system talks to. Every node gets clients that write. After an operation with an unknown outcome, the process that
 /// takes over tries the next node, as a real client would.
 pub fn node_of(nodes: &[NodeId], concurrency: u64, process: Process) -> NodeId {

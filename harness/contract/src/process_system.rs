@@ -14,6 +14,7 @@ use record::services::ServiceNodes;
 use replication::NodeId;
 use serde_json::Value;
 
+use crate::client::Successors;
 use crate::log_checker::LogChecker;
 use crate::test_commands::CommandSettings;
 use crate::{
@@ -89,6 +90,10 @@ pub trait ProcessSystem: System {
     /// The nodes that its clients talk to.
     fn entry_nodes(&self, roster: &Roster) -> Vec<NodeId> {
         roster.replicas.clone()
+    }
+
+    fn successors(&self) -> Successors {
+        Successors::TryNextNode
     }
 
     /// Its services, if it has several.

@@ -1,5 +1,7 @@
 //! Servers of which only a leader serves, and the crashes that such protocols promise to survive.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
 use super::list_server::built;
@@ -16,6 +18,10 @@ pub(crate) const TESTS: &[Test] = &[
 pub(crate) const SIMULATED: &[Test] = &[
     Test::short("most_clients_move_on_to_the_leader_and_some_keep_asking_the_followers", followers),
     Test::long("the_last_write_is_tried_at_every_node", late_election),
+    Test::long(
+        "the_last_attempts_reach_every_node_although_maelstrom_clients_keep_theirs",
+        maelstrom_clients,
+    ),
     Test::short("clients_find_the_successor_of_a_leader_that_never_returns", successor_of_dead_leader),
     Test::short("a_branch_whose_fault_outlasts_its_load_ends", fault_beyond_branch),
     Test::long("a_dead_cluster_is_waited_for_once", dead_cluster),
@@ -53,6 +59,26 @@ fn describe(workdir: &Workdir, keys: &str) {
 
 fn run(workdir: &Workdir, options: &str) -> Ended {
     workdir.run(&format!("--system kv.toml --workload append --world sim {options}"))
+}
+
+fn maelstrom_clients() {
+    let workdir = Workdir::new();
+    workdir.write("node.py", include_str!("maelstrom_leaderless.py"));
+    workdir.write(
+        "kv.toml",
+        "protocol = 'maelstrom'\nnodes = 3\nrun = 'exec python3 -S node.py'\noffers = ['read', 'write', 'cas']",
+    );
+    workdir.run("--system kv.toml --workload register --world sim --nemesis none --keys 1 --rate 5 --time-limit 2s --seed 1").exits(1);
+    let journal = workdir.read("store/latest/journal.jsonl");
+    let events = journal.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+    let failures = Vec::from_iter(events.filter(|event| event["type"] == "fail"));
+    let last_write = failures.iter().rposition(|event| event["f"] == "write").expect("writes were refused");
+    let last_writes = &failures[last_write - 2..=last_write];
+    let final_reads = &failures[last_write + 1..];
+    for attempts in [last_writes, final_reads] {
+        let nodes = BTreeSet::from_iter(attempts.iter().filter_map(|event| event["node"].as_str()));
+        assert_eq!(nodes, ["n0", "n1", "n2"].into(), "{attempts:?}");
+    }
 }
 
 fn tried_election() {

@@ -290,8 +290,8 @@ impl Interpreter<'_> {
         Ok(FinalReads { begin, took: self.since(begin), unread: reads.into_unread() })
     }
 
-    /// Lets the clients do `reads` together, until every node has failed one since the last answer. Each client moves on after a
-    /// failure, and the first one has a read in every round, so that takes at most as many rounds as there are nodes.
+    /// Lets the clients do `reads` together, until every node has failed one since the last answer. Each round asks a further
+    /// node, so that takes at most as many rounds as there are nodes.
     fn read_from_each_node(&mut self, reads: &mut Reads) -> io::Result<()> {
         let mut failed_rounds = 0;
         let mut failed = Vec::new();
@@ -301,7 +301,7 @@ impl Interpreter<'_> {
                 break;
             }
             self.processes.end_rests();
-            self.processes.sort_free();
+            self.prefer_unasked_nodes(&failed);
             failed.extend(self.issue_reads(reads)?);
             let mut has_answer = false;
             while self.awaits_clients() {

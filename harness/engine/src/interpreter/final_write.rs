@@ -62,12 +62,14 @@ impl Interpreter<'_> {
             self.write_at_all_nodes(write, begin)?;
         }
         self.finish_write(write)?;
+        let mut failed = Vec::new();
         for _ in 0..self.nodes_to_ask() {
             if write.is_accepted || !self.must_ask_every_node() {
                 break;
             }
             self.processes.end_rests();
-            self.begin_write(write)?;
+            self.prefer_unasked_nodes(&failed);
+            failed.extend(self.begin_write(write)?);
             self.finish_write(write)?;
         }
         Ok(FinalWrite { begin, took: self.since(begin), accepted: write.is_accepted })
@@ -95,12 +97,14 @@ impl Interpreter<'_> {
         Ok(())
     }
 
-    fn begin_write(&mut self, write: &mut Repetition<'_>) -> io::Result<()> {
-        let Some(process) = self.writer(write.client) else { return Ok(()) };
-        if self.leaders.is_some() {
+    /// Returns the process that writes. `None` while an attempt is in progress.
+    fn begin_write(&mut self, write: &mut Repetition<'_>) -> io::Result<Option<Process>> {
+        let Some(process) = self.writer(write.client) else { return Ok(None) };
+        if self.clients_move_on() {
             write.client = Some(self.processes.client_index(process));
         }
-        self.invoke_write(write, process)
+        self.invoke_write(write, process)?;
+        Ok(Some(process))
     }
 
     fn invoke_write(&mut self, write: &mut Repetition<'_>, process: Process) -> io::Result<()> {

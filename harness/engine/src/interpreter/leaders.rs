@@ -3,7 +3,9 @@
 //! A client turns to the next node by itself if its node is down, and its successor does after an unknown
 //! outcome. A refusal such as "not the leader" is an ordinary answer to the client, so the interpreter moves it.
 
-use contract::client::{NOT_OFFERED, REFUSED, hung_process, is_node_failure, node_of, recovered_ago};
+use contract::client::{
+    NOT_OFFERED, REFUSED, Successors, hung_process, is_node_failure, node_of, recovered_ago,
+};
 use histories::history::PRECONDITION_FAILED;
 use histories::{Completion, Function, Outcome, Process};
 use replication::NodeId;
@@ -16,6 +18,7 @@ use crate::runner::progress::Phase;
 pub(super) struct Leaders {
     /// The nodes that clients talk to, in the order in which they try them.
     entry_nodes: Vec<NodeId>,
+    successors: Successors,
     /// The node that has served the latest operation, unless it may have failed one since.
     last_server: Option<NodeId>,
 }
@@ -24,8 +27,18 @@ impl Leaders {
     /// `None` if clients stay with a node that refuses them. A system that claims `availability` has no leader.
     pub(super) fn if_followed(test: &Test) -> Option<Self> {
         let is_followed = test.system.manifest().is_some() && test.system.availability().is_none();
-        let entry_nodes = test.system.as_processes()?.entry_nodes(&test.roster());
-        (is_followed && entry_nodes.len() > 1).then_some(Self { entry_nodes, last_server: None })
+        let system = test.system.as_processes()?;
+        let entry_nodes = system.entry_nodes(&test.roster());
+        let successors = system.successors();
+        (is_followed && entry_nodes.len() > 1).then_some(Self { entry_nodes, successors, last_server: None })
+    }
+
+    fn node_of(&self, process: Process, clients: u64) -> NodeId {
+        self.successors.node_of(&self.entry_nodes, clients, process)
+    }
+
+    fn nodes_of(&self, processes: &[Process], clients: u64) -> Vec<NodeId> {
+        processes.iter().map(|process| self.node_of(*process, clients)).collect()
     }
 }
 
@@ -37,11 +50,28 @@ impl Interpreter<'_> {
 
     /// Whether each node has one of these `processes`.
     pub(super) fn cover_all_nodes(&self, processes: &[Process]) -> bool {
-        let Some(Leaders { entry_nodes, .. }) = &self.leaders else { return !processes.is_empty() };
-        let nodes = Vec::from_iter(
-            processes.iter().map(|process| node_of(entry_nodes, self.processes.size(), *process)),
-        );
-        entry_nodes.iter().all(|node| nodes.contains(node))
+        let Some(leaders) = &self.leaders else { return !processes.is_empty() };
+        let nodes = leaders.nodes_of(processes, self.processes.size());
+        leaders.entry_nodes.iter().all(|node| nodes.contains(node))
+    }
+
+    /// Orders the free processes so that the first one reaches a node which the `failed` ones have not asked.
+    ///
+    /// The first client usually gets there by moving on after each failure. If clients keep their nodes, another one has to go first.
+    pub(super) fn prefer_unasked_nodes(&mut self, failed: &[Process]) {
+        let clients = self.processes.size();
+        match &self.leaders {
+            Some(leaders @ Leaders { successors: Successors::KeepNode, .. }) => {
+                let asked = leaders.nodes_of(failed, clients);
+                self.processes.sort_free(|process| asked.contains(&leaders.node_of(process, clients)));
+            }
+            Some(_) | None => self.processes.sort_free(|_| false),
+        }
+    }
+
+    /// Whether one client asks every node if it fails again and again.
+    pub(super) fn clients_move_on(&self) -> bool {
+        self.leaders.as_ref().is_some_and(|leaders| leaders.successors == Successors::TryNextNode)
     }
 
     /// Moves the client of an operation `f` to another node, if its `completion` calls for that.

@@ -51,10 +51,10 @@ impl ProcessPool {
         self.free(Duration::MAX);
     }
 
-    /// Orders the free processes by their client index.
-    pub(crate) fn sort_free(&mut self) {
+    /// Orders the free processes by their client index, after all others if they `come_last`.
+    pub(crate) fn sort_free(&mut self, come_last: impl Fn(Process) -> bool) {
         let size = self.size;
-        self.free.make_contiguous().sort_by_key(|process| process.0 % size);
+        self.free.make_contiguous().sort_by_key(|process| (come_last(*process), process.0 % size));
     }
 
     /// Lets a free process rest.

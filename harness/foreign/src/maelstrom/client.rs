@@ -4,7 +4,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use contract::client::{REFUSED, node_of};
+use contract::client::{REFUSED, Successors};
 use contract::{Client, Clients, ClientsConfig, Object, json};
 use histories::{Invocation, Outcome, Process};
 use replication::NodeId;
@@ -36,9 +36,7 @@ struct MaelstromClient {
 
 impl Clients for MaelstromClients {
     fn open(&self, process: Process) -> Box<dyn Client> {
-        // A successor talks to the same node, as in Maelstrom.
-        let first = Process(process.0 % self.config.concurrency);
-        let node = node_of(&self.nodes, self.config.concurrency, first);
+        let node = Successors::KeepNode.node_of(&self.nodes, self.config.concurrency, process);
         // The numbers begin with 1, as in Maelstrom.
         Box::new(MaelstromClient { all: self.clone(), name: format!("c{}", process.0 + 1), node })
     }

@@ -7,6 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, io};
 
+#[cfg(feature = "maelstrom")]
+use contract::client::Successors;
 use contract::log_checker::LogChecker;
 use contract::process_system::{Contents, SecretsAs};
 use contract::system::{EVENT_LOG, HOSTS_FILE};
@@ -133,6 +135,14 @@ impl ProcessSystem for ExternalSystem {
 
     fn entry_nodes(&self, roster: &Roster) -> Vec<NodeId> {
         self.package.manifest.entry_nodes(roster)
+    }
+
+    #[cfg(feature = "maelstrom")]
+    fn successors(&self) -> Successors {
+        match self.package.manifest.protocol {
+            Some(Protocol::Maelstrom) => Successors::KeepNode,
+            None => Successors::TryNextNode,
+        }
     }
 
     fn services(&self, roster: &Roster) -> Vec<ServiceNodes> {
