@@ -6,6 +6,14 @@ use super::needs;
 use super::program::{Ended, Workdir};
 use super::runner::Test;
 
+/// A client that returns the steps of each transaction as they are, and exits at a request for another level.
+const ONLY_SNAPSHOT_ISOLATION: &str = r#"
+while read -r request; do
+    case $request in *'"isolation":"snapshot-isolation"'*) ;; *) exit 1 ;; esac
+    echo "$request" | sed 's/.*"value":\(\[.*\]\).*/{"ok":\1}/'
+done
+"#;
+
 pub(crate) const TESTS: &[Test] = &[
     Test::short("the_http_client_of_the_manual_needs_no_program", || {
         let workdir = Workdir::new();
@@ -13,6 +21,16 @@ pub(crate) const TESTS: &[Test] = &[
         let manifest = block(include_str!("../../../docs/reference/manifest.md"), "Give a request for each");
         workdir.write("kv.toml", format!("nodes = 1\n{LONGEST_TIMEOUT}\n{manifest}"));
         succeeds(workdir.call("try kv.toml"), &["write ", "read "]);
+    }),
+    Test::short("try_sends_transactions_with_the_isolation_level_of_the_manifest", || {
+        let workdir = Workdir::new();
+        workdir.write("client.sh", ONLY_SNAPSHOT_ISOLATION);
+        workdir.write(
+            "kv.toml",
+            "nodes = 1\nrun = 'exec sleep 1000'\nready = 'true'\nclient = 'exec sh client.sh'\noffers = ['txn']\n\
+             consistency = 'snapshot-isolation'",
+        );
+        succeeds(workdir.call("try kv.toml"), &["txn "]);
     }),
     Test::short("the_redis_client_logs_in_and_finds_the_master", || {
         let workdir = with("redis-server", REPLICATED);

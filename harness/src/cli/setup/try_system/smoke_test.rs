@@ -13,6 +13,7 @@ use engine::config::test::SystemUnderTest;
 use engine::generator::{Generator, Next, Op};
 use engine::workload::custom::{CustomGenerator, CustomWorkload};
 use foreign::client::{is_client_bug, reason};
+use histories::transactions::Level;
 use histories::{Completion, Function, Invocation, Key, Outcome, Process, plain};
 use real_world::world::clients::ClientThread;
 use real_world::world::{RealWorld, machine_time};
@@ -275,7 +276,11 @@ impl<'a> SmokeTestContext<'a> {
     fn open(object: Object, system: &dyn ProcessSystem, world: &'a mut RealWorld) -> io::Result<Self> {
         let roster = world.cluster().roster().clone();
         let nodes = system.entry_nodes(&roster);
-        let config = clients(object, roster.replicas.len().max(nodes.len()));
+        let mut config = clients(object, roster.replicas.len().max(nodes.len()));
+        if object == Object::Database {
+            let promised = system.consistencies().iter().find_map(|consistency| consistency.level());
+            config.isolation = Some(promised.unwrap_or(Level::StrictSerializable).name());
+        }
         let concurrency = config.concurrency;
         let clients = ClientThread::start(system.clients(&roster, world.addresses(), config))?;
         let mut entries = Vec::new();
