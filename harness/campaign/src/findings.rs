@@ -49,8 +49,9 @@ impl EarlierFindings {
     /// When an entry of `known` names a finding that is neither `committed` nor in the `catalog`.
     pub fn of(goals: &Goals, committed: BTreeMap<String, Finding>, catalog: &Catalog) -> io::Result<Self> {
         let mut excused = Vec::new();
-        for name in goals.current_known().filter_map(|known| known.finding.as_ref()) {
-            let in_file = committed.values().find(|finding| finding.name == *name);
+        for known in goals.current_known() {
+            let Some(name) = &known.finding else { continue };
+            let in_file = committed.values().find(|finding| known.finding_name() == Some(&finding.name));
             let finding = in_file.or_else(|| Some(&catalog.get(name)?.finding));
             excused.push(finding.cloned().ok_or_else(|| {
                 io::Error::other(format!("the known finding {name:?} is neither among the regressions nor in the store; see: tribunal help keep"))

@@ -39,6 +39,17 @@ fn a_fresh_checkout_lists_its_kept_findings() {
 }
 
 #[test]
+fn a_fresh_checkout_finds_a_known_finding_by_the_name_that_a_summary_prints() {
+    let home = Home::with(&[("regressions/read.toml", KEPT)]);
+    home.write(
+        "ci.toml",
+        "regressions = 'regressions'\nknown = [{ finding = 'vr/stale', until = '2999-01-01' }]\n\
+         cells = [{ system = 'pb', workload = 'append', nemesis = 'none', time-limit = '1s', runs = 1 }]",
+    );
+    home.run("campaign ci.toml --seed 1").prints(0, &[]);
+}
+
+#[test]
 fn tidy_removes_an_old_search_but_not_the_run_of_its_open_finding() {
     let home = Home::new();
     home.run("search vr --flaw vr-read-without-lease --fail-fast --budget 10m --seed 1").prints(1, &[]);
