@@ -93,7 +93,8 @@ impl<'a, C: Reproducer> Shrinker<'a, C> {
         Self { exact_schedule: Some(schedule), ..self }
     }
 
-    /// Shrinks `case`. Returns `None` if it does not fail. `watch` is called with every new smallest case.
+    /// Shrinks `case`. Returns `None` if it does not fail. `watch` gets the smallest case and the number of cases tried: for every new
+    /// smallest case, and before every attempt at processes.
     pub fn shrink(mut self, case: &Case, watch: impl FnMut(&Case, u64)) -> io::Result<Option<Shrunk>> {
         let failing = self.reproduce(case)?;
         failing.map(|(case, results)| self.shrink_failing(case, results, watch)).transpose()
@@ -154,7 +155,11 @@ impl<'a, C: Reproducer> Shrinker<'a, C> {
             let evidence = Evidence { results: &results, failure: &failure };
             case = evidence.trim(&case);
             watch(&case, self.tried);
-            let failing = self.first_failing(proposals.smaller_than(&case, &exact, evidence))?;
+            let numbered = (self.tried..).zip(proposals.smaller_than(&case, &exact, evidence));
+            let failing = self.first_failing(numbered.map(|(tried, smaller)| {
+                watch(&case, tried);
+                smaller
+            }))?;
             let Some(failing) = failing else { return Ok((case, results)) };
             (exact, results) = failing;
             case = if exact.schedule.branches().is_empty() { exact.clone() } else { as_run(&case, &results) };

@@ -16,6 +16,7 @@ use clap::Args;
 use engine::judge::analyzed_run::rewrite_page;
 use engine::shrink::{Reproducer, Shrinker, Shrunk};
 use engine::{Case, StoredRun, Test};
+use processes::host::machine_time;
 use processes::interrupt;
 use record::aggregate::failure::Failure;
 use record::aggregate::symptoms::Symptoms;
@@ -62,6 +63,8 @@ const TRIES_REAL: u64 = 400;
 const JOBS_PER_PROCESSOR: usize = 2;
 const JOBS_DEFAULT_MAX: usize = 8;
 const JOBS_MAX: u64 = 64;
+
+const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Which run to shrink, and for how long.
 #[derive(Debug, Args)]
@@ -153,7 +156,9 @@ impl ShrinkArgs {
         let store = Store::at(&self.store);
         let mut tries = Attempts { interrupted: interrupt::flag()?, ..Attempts::new(store, self.budget) };
         let shrinker = Shrinker::new(&mut tries, original.failure.clone(), self.runs.unwrap_or(TRIES_SIM));
-        let Some(shrunk) = shrinker.shrink(&original.case, show_progress)? else {
+        let mut line = ProgressLine::default();
+        let Some(shrunk) = shrinker.shrink(&original.case, |smallest, tried| line.show(smallest, tried))?
+        else {
             terminal::print(match tries.stop() {
                 Some(End::OutOfTime) => "the time limit was reached before the run had failed again\n",
                 Some(_) => "interrupted before the run had failed again\n",
@@ -192,7 +197,9 @@ impl ShrinkArgs {
         let repetition = results.repetition.clone();
         let shrinker = Shrinker::new(&mut tries, original.failure.clone(), self.runs.unwrap_or(TRIES_REAL))
             .with_exact_schedule(exact_schedule(&original.case, &original.directory)?);
-        let shrunk = shrinker.shrink_failing(original.case.clone(), results, show_progress)?;
+        let mut line = ProgressLine::default();
+        let shrunk = shrinker
+            .shrink_failing(original.case.clone(), results, |smallest, tried| line.show(smallest, tried))?;
         tries.until = tries.until.map(|until| until + for_repetitions);
         if is_deterministic {
             tries.repetitions = 1;
@@ -225,10 +232,25 @@ struct Original {
     failure: Failure,
 }
 
-fn show_progress(smallest: &Case, tried: u64) {
-    let (begin, end) = if io::stderr().is_terminal() { ("\r", "   ") } else { ("", "\n") };
-    // If the terminal is closed, shrinking continues without a progress line.
-    drop(write!(io::stderr(), "{begin}{}, {tried} cases tried{end}", size(smallest)));
+/// A terminal has one line that changes. A log gets a line for each smaller case, and one every [`LOG_INTERVAL`].
+#[derive(Default)]
+struct ProgressLine {
+    /// The size in the last line, and when that was written, by the machine's clock.
+    last: Option<(Size, Duration)>,
+}
+
+impl ProgressLine {
+    fn show(&mut self, smallest: &Case, tried: u64) {
+        let size = size(smallest);
+        let now = machine_time();
+        let is_terminal = io::stderr().is_terminal();
+        if is_terminal || self.last.is_none_or(|(shown, at)| shown != size || at + LOG_INTERVAL <= now) {
+            self.last = Some((size, now));
+            let (begin, end) = if is_terminal { ("\r", "   ") } else { ("", "\n") };
+            // If the terminal is closed, shrinking continues without a progress line.
+            drop(write!(io::stderr(), "{begin}{size}, {tried} cases tried{end}"));
+        }
+    }
 }
 
 /// Links the original with the smallest case, and describes it.

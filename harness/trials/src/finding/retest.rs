@@ -299,7 +299,9 @@ impl Retest<'_> {
         let mut doubtful = Vec::new();
         let mut ended = 0;
         let mut other_failure = None;
-        watch.report(Stage::Probes { ended, count: probes.len() });
+        if !probes.is_empty() {
+            watch.report(Stage::Probes { ended, count: probes.len() });
+        }
         while let Some(attempt) = experiments.next_ended(&mut cases)? {
             ended += 1;
             watch.report(Stage::Probes { ended, count: probes.len() });
@@ -520,10 +522,11 @@ fn early_attempts(
     experiments: &mut Experiments<'_>,
     watch: &mut Watch<'_>,
 ) -> io::Result<Observed> {
-    watch.report(Stage::EarlyAttempts);
     let began = machine_time();
     let mut sample = Sample::of(template, experiments);
-    let tally = find_failure(&mut sample, EARLY_ATTEMPTS)?;
+    let tally = find_failure(&mut sample, EARLY_ATTEMPTS, &mut |rate| {
+        watch.report(Stage::EarlyAttempts { passed: rate.attempts })
+    })?;
     Ok(Observed {
         tally,
         seen: sample.end(),

@@ -163,6 +163,6 @@ pub(super) fn first_failing(
     experiments: &mut Experiments<'_>,
 ) -> io::Result<Option<Attempt>> {
     let mut sample = Sample::of(template, experiments);
-    find_failure(&mut sample, attempts_max)?;
+    find_failure(&mut sample, attempts_max, &mut |_| {})?;
     Ok(sample.end().failing)
 }

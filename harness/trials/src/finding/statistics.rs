@@ -123,9 +123,14 @@ pub(super) fn extend_rate(
     Ok(earlier + tally.rate)
 }
 
-/// Ends at the first failure, or after `attempts_max` attempts, whether they count or not.
-pub(super) fn find_failure(attempts: &mut dyn Attempts, attempts_max: u64) -> io::Result<Tally> {
+/// Ends at the first failure, or after `attempts_max` attempts, whether they count or not. `watch` gets each new rate.
+pub(super) fn find_failure(
+    attempts: &mut dyn Attempts,
+    attempts_max: u64,
+    watch: &mut dyn FnMut(Rate),
+) -> io::Result<Tally> {
     count_until(attempts, |tally| {
+        watch(tally.rate);
         tally.rate.failed > 0 || tally.rate.attempts + tally.uncounted() >= attempts_max
     })
 }

@@ -22,7 +22,7 @@ pub enum Step {
     Window,
     OtherFindings,
     FaultsOfWindow,
-    Shrinking { faults: usize },
+    Shrinking { faults: usize, tried: u64 },
     MilderFaults,
     Rate(Rate),
     Report,
@@ -34,7 +34,12 @@ impl fmt::Display for Step {
             Self::Window => f.write_str("finding when the failure was decided"),
             Self::OtherFindings => f.write_str("trying the faults of other findings"),
             Self::FaultsOfWindow => f.write_str("trying only the last faults"),
-            Self::Shrinking { faults } => write!(f, "shrinking, {} left", counted(*faults as u64, "fault")),
+            Self::Shrinking { faults, tried } => write!(
+                f,
+                "shrinking, {} left after {}",
+                counted(*faults as u64, "fault"),
+                counted(*tried, "attempt")
+            ),
             Self::MilderFaults => f.write_str("trying milder faults"),
             Self::Rate(Rate { attempts: 0, .. }) => f.write_str("measuring how often it fails"),
             Self::Rate(rate) => write!(f, "measuring how often it fails, in {rate} so far"),

@@ -77,8 +77,8 @@ impl Investigation<'_> {
         .with_symptoms(symptoms);
         let shrunk = Shrinker::new(&mut attempts, self.failure.clone(), TRIES_MAX)
             .with_exact_schedule(exact)
-            .shrink_failing(case.clone(), results, |smallest, _| {
-                self.begin(Step::Shrinking { faults: smallest.schedule.episodes().len() });
+            .shrink_failing(case.clone(), results, |smallest, tried| {
+                self.begin(Step::Shrinking { faults: smallest.schedule.episodes().len(), tried });
             })?;
         self.is_reduced = shrunk.end == End::LocalMinimum;
         let smaller = match &attempts.failed {

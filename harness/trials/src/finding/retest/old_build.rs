@@ -72,9 +72,13 @@ impl Retest<'_> {
         let case = Case::load(recorded, self.registry)?;
         let mut known = self.subject.finding().cloned();
         if let Some(finding) = known.as_mut().filter(|finding| finding.rate.attempts < EARLY_ATTEMPTS) {
-            watch.report_old_build(finding.rate);
+            let earlier = finding.rate;
             let mut sample = Sample::after(finding.rate, &template_in(finding, &case.test)?, experiments);
-            finding.rate = finding.rate + find_failure(&mut sample, EARLY_ATTEMPTS)?.rate;
+            finding.rate = earlier
+                + find_failure(&mut sample, EARLY_ATTEMPTS, &mut |rate| {
+                    watch.report_old_build(earlier + rate)
+                })?
+                .rate;
         }
         let finding = match known.filter(fails_often) {
             Some(finding) => Some(finding),

@@ -23,7 +23,9 @@ pub struct Progress {
 pub enum Stage {
     RecordedCase,
     /// A few variations run before time is spent on the build with the bug.
-    EarlyAttempts,
+    EarlyAttempts {
+        passed: u64,
+    },
     /// The failing run is repeated with both builds, to find where they first differ.
     Comparison,
     OldReruns(Rate),
@@ -87,7 +89,7 @@ impl fmt::Display for Progress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.stage {
             Stage::RecordedCase => write!(f, "runs the recorded case")?,
-            Stage::EarlyAttempts => write!(f, "runs the first variations")?,
+            Stage::EarlyAttempts { passed } => write!(f, "runs the first variations: {passed} passed")?,
             Stage::Comparison => write!(f, "looks for the first difference between the two builds")?,
             Stage::OldReruns(Rate { failed, attempts }) => {
                 write!(f, "reruns the build with the bug from there: {failed} of {attempts} failed")?
