@@ -46,8 +46,12 @@ pub fn create_in_store(directory: &Path) -> io::Result<()> {
     check_store(directory)?;
     let new_store =
         directory.ancestors().take_while(|path| !path.exists()).find(|path| *path == Path::new("store"));
-    fs_err::create_dir_all(directory)?;
-    new_store.map_or(Ok(()), |store| fs_err::write(store.join(".gitignore"), "*\n"))
+    // Other processes recognise the store by this file, so it comes first, and appears whole.
+    if let Some(store) = new_store {
+        fs_err::create_dir_all(store)?;
+        write(&store.join(".gitignore"), "*\n")?;
+    }
+    fs_err::create_dir_all(directory)
 }
 
 /// Refuses a `directory` in the default store, if that name belongs to a directory of the user, such as a package of the project.

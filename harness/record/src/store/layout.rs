@@ -236,19 +236,25 @@ pub fn is_own_output(path: &Path) -> bool {
     path.is_dir() && (is_named_after_time(path) || is_store() || is_run() || path.join(TRY_MARK).exists())
 }
 
-/// Whether `directory` has visible entries, but nothing that tribunal has put there.
+/// Whether `directory` has visible entries, but nothing that tribunal has put there. An empty directory does not count, because another
+/// process may be about to create its first run there.
 pub(super) fn is_users_directory(directory: &Path) -> bool {
     let all = entries(directory);
     let is_hidden =
         |path: &PathBuf| path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."));
     let is_ignored_by_git = fs::read(directory.join(".gitignore")).is_ok_and(|text| text == b"*\n");
-    !(is_ignored_by_git || all.iter().all(is_hidden) || all.iter().any(|path| is_entry_of_store(path)))
+    let has_no_files = all.iter().all(|path| is_hidden(path) || (path.is_dir() && entries(path).is_empty()));
+    !(is_ignored_by_git || has_no_files || all.iter().any(|path| is_entry_of_store(path)))
 }
 
 fn is_entry_of_store(path: &Path) -> bool {
     let has_own_name =
         ["latest", "findings.json", CAMPAIGNS, "try", "maelstrom"].iter().any(|name| path.ends_with(name));
-    has_own_name || is_own_output(path) || entries(path).iter().any(|run| is_named_after_time(run))
+    let is_scratch = path.join(super::scratch::LOCK_FILE).exists();
+    has_own_name
+        || is_scratch
+        || is_own_output(path)
+        || entries(path).iter().any(|run| is_named_after_time(run))
 }
 
 /// Empty if `directory` cannot be read.
@@ -279,6 +285,13 @@ mod tests {
         assert!(check(&["orders.py"]) && check(&["src/lib.rs", ".gitignore"]));
         assert!(!check(&[]) && !check(&[".gitkeep"]) && !check(&["findings.json"]));
         assert!(!check(&["notes.txt", "vr-append/20260101T000000.000Z-7/results.json"]));
+    }
+
+    #[test]
+    fn a_store_whose_first_run_is_being_created_is_not_the_users() {
+        let store = tempfile::tempdir().expect("there is room for temporary files");
+        fs::create_dir(store.path().join("kv-append-kill")).expect("it is writable");
+        assert!(!is_users_directory(store.path()));
     }
 
     #[test]

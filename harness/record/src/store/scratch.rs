@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use super::tidy::{directories, remove_store};
 use super::{Store, files, layout};
 
-const LOCK_FILE: &str = "scratch.lock";
+pub(super) const LOCK_FILE: &str = "scratch.lock";
 
 /// A store that is removed with all its runs when this is dropped.
 #[derive(Debug)]
